@@ -84,7 +84,8 @@ let sources: [Target] = [
     library("Services/ArchiveRows", imports: "ClearingModel", "ClientCore", "Text", "Wire"),
     coldLibrary(
         "Services/Oversight", imports: "ArchiveRows", "ClearingModel", "ClientCore", "CommandSupport", "Digests",
-        "Embedded", "Files", "Reports", "SuanpanClient", "Text", "Wire", "NIOPosix", "Subprocess", "SystemPackage"),
+        "Embedded", "Files", "Meters", "Reports", "SuanpanClient", "Text", "Wire", "NIOPosix", "Subprocess",
+        "SystemPackage"),
 
     // What an operator does to a cluster.
     coldLibrary(
@@ -135,7 +136,8 @@ let sources: [Target] = [
     coldLibrary(
         "CLI/Commands", imports: "Admin", "Audit", "Backup", "Cards", "ClearingModel", "ClientCore", "Codes",
         "CommandSupport", "Configuration", "Console", "Embedded", "Experiments", "FX", "Faults", "Files",
-        "GatewayModel", "GatewayProcess", "Growth", "HTTP", "ISO20022", "Node", "Oversight", "Products", "Reports",
+        "GatewayModel", "GatewayProcess", "Growth", "HTTP", "ISO20022", "Meters", "Node", "Oversight", "Products",
+        "Reports",
         "SQL", "Service", "Settlement", "SimulatedBanks", "SuanpanClient", "Supervisor", "TLS", "TestAccounts", "Text",
         "Wire", "Workload", "Workspace", "ArgumentParser", "Logging", "NIOCore", "NIOHTTP1", "ServiceLifecycle",
         "Subprocess", "UnixSignals"),
@@ -161,8 +163,8 @@ let tests: [Target] = [
     test("ClearingModelTests", imports: "ClearingModel"),
     test("ClientTests", imports: "ClearingModel", "ClientCore", "TestKit", "Wire"),
     test(
-        "ClusterTests", imports: "COpenSSL", "ClearingModel", "CommandSupport", "Digests", "Engine", "Meters", "Node",
-        "SuanpanClient", "TLS", "TestKit", "Text", "ToolTestKit", "Wire", "NIOCore", "Yams"),
+        "ClusterTests", imports: "COpenSSL", "ClearingModel", "Codes", "CommandSupport", "Digests", "Engine", "Meters",
+        "Node", "SuanpanClient", "TLS", "TestKit", "Text", "ToolTestKit", "Wire", "NIOCore", "Yams"),
     test("CodesTests", imports: "ClearingModel", "Codes", "Text"),
     test(
         "CommandsTests", imports: "Admin", "ClearingModel", "ClientCore", "CommandSupport", "Commands", "Experiments",
@@ -182,7 +184,7 @@ let tests: [Target] = [
         "FXTests", imports: "ClearingModel", "ClientCore", "FX", "GatewayStore", "Ledger", "SQL", "TestKit", "Text",
         "Wire"),
     test("FaultsTests", imports: "ClearingModel", "Configuration", "Faults"),
-    test("GatewayModelTests", imports: "ClearingModel", "Digests", "GatewayModel", "Text"),
+    test("GatewayModelTests", imports: "ClearingModel", "Codes", "Digests", "GatewayModel", "Text"),
     test(
         "GatewayStoreTests", imports: "ClearingModel", "ClientCore", "Digests", "GatewayStore", "SQL", "TestKit", "Wire"
     ),
@@ -197,7 +199,8 @@ let tests: [Target] = [
         "LogStoreTests", isOptimised: true, imports: "ClearingModel", "FileFormats", "Ledger", "LogStore", "LogTestKit",
         "Raft", "TestKit", "Wire"),
     test(
-        "MonitoringTests", imports: "Admin", "Cards", "Embedded", "Engine", "Gateway", "Meters", "Node", "Text", "Yams"),
+        "MonitoringTests", imports: "Admin", "Cards", "Embedded", "Engine", "Gateway", "Meters", "Node", "Oversight",
+        "Text", "Yams"),
     test(
         "NodeTests", imports: "ClearingModel", "Engine", "FileFormats", "HTTP", "LogStore", "Meters", "Node", "Service",
         "TLS", "TestKit", "Text", "Wire", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix"),

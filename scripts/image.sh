@@ -26,6 +26,8 @@ buildah commit --quiet --rm "$base" docker.io/library/debian:12-slim >/dev/null
 
 mkdir -p "$work/archive/bin"
 strip --strip-debug -o "$work/archive/bin/suanpan" "$program"
+scripts/duckdb.sh
+cp .build/duckdb/duckdb "$work/archive/bin"
 buildah build --quiet --isolation chroot --pull-never --tag registry.test/suanpan:test --file cluster/Dockerfile \
     "$work/archive" >"$work/log" 2>&1 || { cat "$work/log" >&2; exit 1; }
 buildah push --quiet registry.test/suanpan:test "docker-archive:$work/image.tar:registry.test/suanpan:test"

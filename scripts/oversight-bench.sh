@@ -19,7 +19,7 @@ if [ ! -f "$archive/windows/window=1/manifest.json" ]; then
 fi
 
 measure() {
-    rm -rf "$archive/alerts"
+    rm -f "$archive/cases.json"
     /usr/bin/time -o "$work/time" -f '%e %U %S %M' "$suanpan" oversight check --archive "$archive" --json "${@:2}" \
         >"$work/check.json"
     awk -v name="$1" -v alerts="$(jq '[.rules[].alerts] | add' "$work/check.json")" \

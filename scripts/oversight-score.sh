@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Replays AMLSim and AMLworld through real clusters, and scores the rules that use no amount's size. The thresholds
-# below were chosen with the argument `tuning`, which takes the other part of each set. The archives stay in
+# Replays AMLSim and AMLworld through real clusters, and scores the rules that use no amount's size. Their thresholds
+# were chosen on the other part of each set, which the argument `tuning` takes. The archives stay in
 # .build/oversight-score. With SUANPAN_BINARY, the script uses that program and builds none.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -29,33 +29,22 @@ work=$PWD/.build/oversight-score
 rm -rf "$work"
 mkdir -p "$work"
 
-# score SET FOLDER RULE:THRESHOLD=VALUE...
+# score SET FOLDER
 score() {
-    local archive=$work/$1 change rule file
+    local archive=$work/$1
     DATA=$2 HONEST=$work/honest duckdb -no-init -csv -nullvalue '' -cmd "SET VARIABLE data = getenv('DATA');
         SET VARIABLE honest = getenv('HONEST'); SET VARIABLE part = $part" -f "scripts/$1.sql" >"$archive.csv"
     printf '\n== %s\n' "$1"
     scripts/make-archive.sh "$suanpan" "$archive" oversight replay "$archive.csv" --key "$archive-key.csv"
-    local command=("$suanpan" oversight score --archive "$archive" --key "$archive-key.csv" --replayed)
-    command+=(--rule fan-in --rule fan-out --rule cycle --rule velocity)
-    printf '\nWith the default thresholds:\n'
-    "${command[@]}"
-    shift 2
-    mkdir "$archive/rules"
-    for change in "$@"; do
-        rule=${change%%:*} change=${change#*:}
-        file=$archive/rules/$rule.sql
-        [ -f "$file" ] || cp "cluster/oversight/rules/$rule.sql" "$file"
-        grep -Eq "[0-9]+ AS ${change%=*}\b" "$file" || { echo "$rule has no threshold ${change%=*}" >&2; exit 1; }
-        sed -Ei "s/[0-9]+ AS ${change%=*}\b/${change#*=} AS ${change%=*}/" "$file"
-    done
-    printf '\nWith chosen thresholds:\n'
-    printf '  %s\n' "$@"
-    "${command[@]}"
+    "$suanpan" oversight score --archive "$archive" --key "$archive-key.csv" --replayed \
+        --rule={cycle,fan-in,fan-out,pass-through,velocity}
 }
 
-scripts/make-archive.sh "$suanpan" "$work/honest" load --rate 10000 --duration 20s --batch 64 --seed $((part + 1)) \
+scripts/make-archive.sh "$suanpan" "$work/honest" load --rate 25000 --duration 40s --batch 256 --seed $((part + 1)) \
     >"$work/load.log" 2>&1 || { cat "$work/load.log" >&2; exit 1; }
-score amlworld "$data/amlworld" fan-in:fewest_payers=3 fan-in:percent_passed_on=0 fan-out:fewest_payees=4 \
-    cycle:fewest_hops=2
-score amlsim "$data/amlsim/$run" cycle:period_days=150 cycle:percent_apart=1
+score amlworld "$data/amlworld"
+score amlsim "$data/amlsim/$run"
+printf '\n== the honest load alone, at its own speed\n'
+echo attempt,pattern,participant,account,payment >"$work/empty-key.csv"
+"$suanpan" oversight score --archive "$work/honest" --key "$work/empty-key.csv" \
+    --rule={cycle,fan-in,fan-out,merchant-anomaly,pass-through,structuring,unmatched-refund,velocity}

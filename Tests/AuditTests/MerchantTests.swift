@@ -16,6 +16,12 @@ struct MerchantTests {
             cluster.commitDirectory([.participant(person), .merchant(shop)])
             for shard in 1...cluster.shardCount { cluster.sendDirectory(shard) }
         }
+        let own = [merchant(7), merchant(8), merchant(1_001_000), merchant(1_001_000, of: 2), merchant(1_001_001)]
+        for shop in own {
+            person.netDebitCap += 1
+            cluster.commitDirectory([.participant(person), .ownMerchant(shop)])
+            for shard in 1...cluster.shardCount { cluster.sendDirectory(shard) }
+        }
         cluster.round()
     }
 
@@ -23,7 +29,7 @@ struct MerchantTests {
         let cluster = AuditedCluster(seed: 21, rounds: 3)
         let version = cluster.directoryLedger.version
         change(cluster)
-        #expect(cluster.directoryLedger.version.rawValue == version.rawValue + 2)
+        #expect(cluster.directoryLedger.version.rawValue == version.rawValue + 3)
         cluster.expect(.valid)
     }
 

@@ -18,6 +18,29 @@ struct ProductTests {
         return decision.outcome
     }
 
+    @Test func noticesAreReplayedLikeTheLedgerDoes() {
+        let cluster = AuditedCluster(seed: 34, rounds: 5)
+        let paid = payment(cluster, 5)
+        let (payer, payee) = (paid.id.debtor, paid.creditor)
+        func notice(_ subject: Notice.Subject, from sender: ParticipantID, to recipient: ParticipantID) -> Instruction {
+            let id = TransactionID(
+                debtor: sender, instructing: sender, dayAndSequence: payment(cluster, 0).id.dayAndSequence)
+            return .notice(Notice(subject, to: recipient, about: paid.id), id: id, amount: 5, currency: paid.currency)
+        }
+        var (withAccount, unknown) = (notice(.recall, from: payer, to: payee), notice(.recall, from: payer, to: payee))
+        withAccount.debtorAccount = 1
+        unknown.purpose = 6
+        let steps: [(record: Instruction, outcome: Outcome)] = [
+            (notice(.recall, from: payer, to: payee), .noted), (notice(.recall, from: payee, to: payer), .unsupported),
+            (notice(.recallRefusal, from: payee, to: payer), .noted), (withAccount, .unsupported),
+            (notice(.recallRefusal, from: payer, to: payee), .unsupported), (unknown, .unsupported),
+            (notice(.agreementEnd, from: payer, to: ParticipantID(60_000)), .creditorUnknown),
+        ]
+        for (record, outcome) in steps { #expect(decide(record, cluster) == outcome, "\(record)") }
+        for shard in 1...3 { cluster.checkpointEverywhere(shard) }
+        #expect(cluster.expect(.valid).checkpointsCompared > 0)
+    }
+
     @Test func theyAreReplayedLikeTheLedgerDoes() {
         let cluster = AuditedCluster(seed: 32, rounds: 5)
         let (failed, other) = (payment(cluster, 0), payment(cluster, 5))
@@ -36,15 +59,25 @@ struct ProductTests {
         #expect(report.payments == UInt64(cluster.accepted) && report.checkpointsCompared > 0)
     }
 
-    @Test func claimsAndInquiriesAreReplayedLikeTheLedgerDoes() {
+    @Test func billsClaimsAndInquiriesAreReplayedLikeTheLedgerDoes() throws {
         let cluster = AuditedCluster(seed: 33, rounds: 5)
-        let (first, second) = (payment(cluster, 5).withAuthorisation(timeout: 6_000), payment(cluster, 5))
-        let bill = Bill(acquirer: first.creditor, merchant: MerchantID(7), day: first.id.day, number: 1)
-        let claims = [first, second].map { Instruction.claim(Claim(bill, for: $0.id, hold: 9), id: bill.claimID(0)) }
-        let inquiry = Instruction.inquiry(about: first.id, to: bill.merchant, acceptBy: 1, from: second.id.instructing)
-        let wrong = Instruction.claim(Claim(bill, for: first.id, hold: 0), id: bill.claimID(1))
+        var (first, second) = (payment(cluster, 5).withAuthorisation(timeout: 6_000), payment(cluster, 5))
+        let token = BillToken(bill: .bill(of: first.creditor, day: first.id.day, sequence: 1), secret: 9)
+        let registration = Instruction.registration(
+            BillTerms(merchant: MerchantID(7), account: 3, amount: 5, currency: 156, lifetime: 60), token)
+        let bill = try #require(Bill(registration, registeredAt: .zero, in: ClearingCalendar()))
+        (first.bill, second.bill) = (bill.id, bill.id)
+        var forbidden = first
+        forbidden.id.instructing = first.creditor
+        func claim(_ claim: Claim, _ position: Int) -> Instruction {
+            .claim(claim, id: token.claimID(position), secret: token.secret)
+        }
+        let inquiry = Instruction.inquiry(about: first.id, for: bill, acceptBy: 1, from: second.id.instructing)
         let steps: [(record: Instruction, outcome: Outcome)] = [
-            (claims[0], .noted), (claims[1], .noted), (wrong, .unsupported), (inquiry, .notReserved),
+            (registration, .noted), (claim(Claim(for: forbidden, hold: 9), 0), .notReserved),
+            (claim(Claim(for: first, hold: 9), 0), .noted), (claim(Claim(for: second, hold: 9), 0), .noted),
+            (claim(Claim(for: first, hold: 0), 1), .unsupported), (claim(.closing, 2), .noted),
+            (second, .accepted), (inquiry, .notReserved),
             (first, .reserved), (inquiry, .reserved),
             (first.rejecting(.creditorAccountUnknown), .creditorAccountUnknown),
         ]

@@ -16,7 +16,9 @@ struct ProfileTests {
                 participant: ParticipantID(random.below(20) == 0 ? 99_999 : UInt32(1 + random.below(2))),
                 name: random.below(10) == 0 ? any(["", "\u{2067}", String(repeating: "银", count: 141)]) : "银行",
                 bic: any(["", "", "", "", "", "ICBKCNBJ", "ICBKCNBJXXX", "ICBKCNBJ001", "ICBK1NBJ"]),
-                clearingSystem: member.isEmpty == (random.below(20) > 0) ? "" : "CNAPS", memberID: member)
+                clearingSystem: member.isEmpty == (random.below(20) > 0) ? "" : "CNAPS", memberID: member,
+                codePrefix: random.below(6) == 0 ? any(["10", "99", "09", "1", "1A"]) : "",
+                repairURL: random.below(6) == 0 ? any(["https://a", "https://", "http://ab", "https://a@b"]) : "")
             person.netDebitCap += 1
             cluster.commitDirectory([.participant(person), .profile(profile)])
         }

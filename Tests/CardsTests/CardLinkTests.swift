@@ -74,6 +74,66 @@ final class CardLinkTests {
         #expect(try answer(request) { $0[.responseCode] = code } == [.respond(cardPayment(1).rejecting(reason))])
     }
 
+    private func signing(_ sequence: UInt64, paying amount: UInt64 = 0, until: BusinessDay = .none) -> Instruction {
+        var signing = cardPayment(sequence, amount: amount)
+        signing.makeSigning(maximumAmount: 500, validUntil: until)
+        return signing
+    }
+
+    /// Lets the issuer approve a signing, and returns the number of its agreement.
+    private func approve(_ signing: Instruction) throws -> UInt64 {
+        let request = try see(signing, .reserved).sent(signing.amount == 0 ? .verification : .request)
+        let number = try #require(request[.agreement].flatMap { UInt64($0.dropFirst()) })
+        #expect(try answer(request) == [.respond(signing.accepting(agreement: number))])
+        return number
+    }
+
+    private func declines(_ payment: Instruction, under number: UInt64, as reason: Outcome) throws -> Bool {
+        var debit = payment
+        debit.agreement = number
+        return try see(debit, .reserved) == [.respond(debit.rejecting(reason))]
+    }
+
+    @Test(arguments: [0, 900] as [UInt64])
+    func aBoundCardPaysWithinItsTermsUntilTheEnd(first: UInt64) throws {
+        let later = BusinessDay(today.rawValue + 500)
+        let signing = signing(1, paying: first, until: later)
+        let number = try approve(signing)
+        #expect(try declines(cardPayment(2, amount: 1), under: number, as: .agreementMissing))
+        try see(signing.accepting(agreement: number), .accepted)
+        _ = try restart()
+
+        var foreign = cardPayment(3, amount: 1)
+        foreign.id = TransactionID(debtor: network, instructing: ParticipantID(2), day: today, sequence: 3)
+        #expect(try declines(foreign, under: number, as: .agreementMissing))
+        #expect(try declines(cardPayment(4, amount: 1, card: 7), under: number, as: .agreementMissing))
+        #expect(try declines(cardPayment(5, amount: 501), under: number, as: .accountLimitExceeded))
+        #expect(try declines(cardPayment(6, amount: 1, day: later.next), under: number, as: .agreementExpired))
+
+        func end(_ about: TransactionID, by sender: ParticipantID) throws {
+            let id = TransactionID(debtor: sender, instructing: sender, day: today, sequence: 1)
+            try see(.notice(Notice(.agreementEnd, to: network, about: about, agreement: number), id: id), .noted)
+        }
+        // Neither a stranger nor the deletion of old rows ends the agreement.
+        try end(signing.id, by: ParticipantID(2))
+        try end(foreign.id, by: ParticipantID(2))
+        try file.deleteSome(before: later)
+        var debit = cardPayment(7, amount: 500, day: later)
+        debit.agreement = number
+        #expect(try pay(debit)[.agreement] == "D\(number)")
+        try end(signing.id, by: acquirer)
+        #expect(try declines(cardPayment(8, amount: 1), under: number, as: .agreementMissing))
+    }
+
+    @Test func aFailedSigningIsReversedAndBindsNothing() throws {
+        let number = try approve(signing(1))
+        let reversal = try see(signing(1), .debtorTimeout).sent(.reversal)
+        #expect(reversal[.original]?.hasPrefix("0100") == true)
+        try answer(reversal) { $0.kind = .response }
+        #expect(try state(signing(1)) == .reversing)
+        #expect(try declines(cardPayment(2, amount: 1), under: number, as: .agreementMissing))
+    }
+
     @Test func aLostPaymentThatComesAgainChargesTheCardOnce() throws {
         let payment = cardPayment(1)
         try pay(payment)

@@ -19,7 +19,7 @@ struct CardMessageTests {
     }
 
     @Test(arguments: [
-        ("", "the type is cut off"), ("0100" + "0000000000000000", "the type is not supported"),
+        ("", "the type is cut off"), ("0300" + "0000000000000000", "the type is not supported"),
         ("0200" + "+000000000000000", "the bitmap is malformed"),
         ("0200" + "8000000000000000", "the bitmap is cut off"),
         ("0200" + "4000000000000000" + "164111111111111111", "field 2 is not supported"),

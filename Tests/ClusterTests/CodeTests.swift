@@ -20,7 +20,7 @@ extension RealProcesses {
         let listed = try cluster.mustRun(["participants", "list", "--merchants", "--csv"]).out
         #expect(listed.contains(#",5462,"Li ""Nan"", Tea","#) && !listed.contains("12345678"), "\(listed)")
         let back = try cluster.mustRun(["participants", "import", cluster.file("listed.csv", listed)])
-        #expect(back.out.contains("0 new, 0 changed, 5 unchanged"), "\(back)")
+        #expect(back.out.contains("0 new, 0 changed, 6 unchanged"), "\(back)")
 
         // A payer scans the code of a merchant.
         let drawing = "\(cluster.root)/code.svg"
@@ -63,40 +63,50 @@ extension RealProcesses {
         #expect(otherTea.code == 1 && otherTea.failure == .idConflict, "\(otherTea)")
         #expect(try cluster.position(of: 17) == (1_999 + 300, 0))
 
-        // A merchant scans the code of a payer: twice by mistake, and then another merchant.
-        let shown = try cluster.mustRun(["qr", "make", "--payer", "18:7", "--wallet", "2", "--json"])
-        let payer = try #require(shown.json["code"] as? String)
-        let pay = ["qr", "pay", payer, "--merchant", "5001", "--json", "--amount"]
-        #expect(try cluster.run(pay + ["5.00"]).json["status"] as? String == "decided")
-        let twice = try cluster.run(pay + ["5.00"])
-        #expect(twice.code == 0 && twice.json["status"] as? String == "duplicate", "\(twice)")
-        let more = try cluster.run(pay + ["6.00"])
-        #expect(more.code == 1 && more.failure == .idConflict && more.out.isEmpty, "\(more)")
-        #expect(try cluster.position(of: 18) == (500, 0))
-
-        // Somebody else makes a code. Its digits are right, but no wallet has issued it.
-        let forged = try cluster.run(
-            "qr", "pay", "251000000000000000000009", "--merchant", "5001", "--amount", "5.00")
-        #expect(forged.code == 1 && forged.failure == .invalidQRCode, "\(forged)")
-        // The minute of a code is over. The wallet's memory has the latest time, in milliseconds after midnight.
-        let second = try cluster.mustRun(["qr", "make", "--payer", "18:7", "--wallet", "2", "--json"])
-        let old = try #require(second.json["code"] as? String)
-        #expect(old.count == 24 && old != payer)
-        let parts = cluster.text("codes/\(old)").split(separator: " ")
-        try "\(parts[0]) \(parts[1]) 1".write(toFile: "\(cluster.path)/codes/\(old)", atomically: true, encoding: .utf8)
-        let late = try cluster.run("qr", "pay", old, "--merchant", "5001", "--amount", "5.00")
-        #expect(late.code == 1 && late.error.contains("this code is too old"), "\(late)")
-        try "18-2-20200101-1 7 1".write(toFile: "\(cluster.path)/codes/\(old)", atomically: true, encoding: .utf8)
-        let ofAnotherDay = try cluster.run("qr", "pay", old, "--merchant", "5001", "--amount", "5.00")
-        #expect(ofAnotherDay.code != 0 && ofAnotherDay.error.contains("this code is too old"), "\(ofAnotherDay)")
-        #expect(try cluster.position(of: 18) == (500, 0))
-
         for (merchant, says) in [("5002", "is suspended"), ("5009", "there is no merchant 5009")] {
-            let refused = try cluster.run("qr", "pay", payer, "--merchant", merchant, "--amount", "5.00")
+            let refused = try cluster.run("qr", "make", "--merchant", merchant, "--amount", "5.00", "--bill", "X")
             #expect(refused.code == 1 && refused.error.contains(says), "\(refused)")
         }
         try walletsRaceForABill(cluster)
+        try aTillScansAPayersCode(cluster)
         try cluster.expectValidAudit()
+    }
+
+    /// Till and wallet have workspaces of their own, each with one key.
+    private func aTillScansAPayersCode(_ cluster: LocalCluster) throws {
+        func party(_ id: Int) throws -> ([String]) throws -> Outcome {
+            let own = "\(cluster.root)/party-\(id)"
+            try FileManager.default.createDirectory(atPath: "\(own)-keys", withIntermediateDirectories: true)
+            for name in ["ca.pem", "participant-\(id).pem", "participant-\(id).key"] {
+                try FileManager.default.copyItem(
+                    atPath: "\(cluster.path)/certificates/\(name)", toPath: "\(own)-keys/\(name)")
+            }
+            func run(_ words: [String]) throws -> Outcome {
+                try cluster.launch([LocalCluster.binary()] + words + ["--dir", own]).wait()
+            }
+            let seed = try cluster.status().nodes[0].address
+            let connected = try run(["cluster", "connect", "--seed", seed, "--certificates", "\(own)-keys"])
+            try #require(connected.code == 0, "\(connected)")
+            return { try run(["qr"] + $0 + ["--json"]) }
+        }
+        let (till, wallet) = try (party(3002), party(3001))
+        let gateway = try ["--gateway", cluster.gateway(as: 3001).address]
+        let before = try cluster.position(of: 3001).0
+        let shown = try #require(wallet(["make", "--wallet", "3001"]).json["code"] as? String)
+        #expect(try till(["read", shown]).json["wallet"] as? Int == 3001)
+        for (name, status, exitCode) in [("A/1", "paid", 0), ("A/2", "closed", 1)] {
+            let made = try till(
+                ["make", "--merchant", "5005", "--amount", "5.00", "--bill", name, "--payer-code", shown] + gateway)
+            try #require(made.code == 0, "\(made)")
+            let code = try #require(made.json["code"] as? String)
+            // The second time, the wallet only repeats its payment of the first bill.
+            let paid = try wallet(["pay", shown, "--from", "3001:7"] + gateway)
+            #expect(paid.code == 0 && paid.json["bill"] as? String == "A/1", "\(paid)")
+            #expect(try wallet(["close", code]).error.contains("no certificate of participant 3002"))
+            let closed = try till(["close", code])
+            #expect(closed.code == exitCode && closed.json["status"] as? String == status, "\(closed)")
+        }
+        #expect(try cluster.position(of: 3001).0 == before + 500)
     }
 
     private func walletsRaceForABill(_ cluster: LocalCluster) throws {
@@ -112,20 +122,21 @@ extension RealProcesses {
         #expect(ends.map(\.code).sorted() == [0, 1, 1], "\(ends)")
         #expect(try (21...23).map { try cluster.position(of: $0).0 }.sorted() == [0, 0, 100])
 
-        // A payment that is too large fails. Then a bank at the gateway pays the bill, and nobody after it.
-        let open = try code("INV-3", [])
-        let failed = try cluster.run("qr", "pay", open, "--from", "24:7", "--amount", "9999999999.00")
+        // A payment from a bank without funds fails. Then a bank at the gateway pays the bill, and nobody after it.
+        let open = try code("INV-3", ["--amount", "2.50"])
+        try cluster.mustRun(["participants", "set", "24", "--net-debit-cap", "0.00"])
+        let failed = try cluster.run("qr", "pay", open, "--from", "24:7")
         #expect(failed.code == 1 && failed.out.contains("then run 'suanpan qr pay"), "\(failed)")
         let id = String(try #require(failed.error.split(separator: " ").first))
         let resumed = try cluster.run("payment", "resume", id)
         #expect(resumed.code == 1 && resumed.failure == .notResumable, "\(resumed)")
         let (bank, other) = try (cluster.gateway(as: 3001), cluster.gateway(as: 3002))
         let read = try bank.post("/v1/codes/read", #"{"code": "\#(open.replacing("\"", with: "\\\""))"}"#)
-        #expect(read.json["bill"] as? String == "INV-3" && read.json["day"] != nil, "\(read)")
+        #expect(read.json["bill"] as? String == "INV-3" && read.json["expires"] != nil, "\(read)")
         let order = try String(
             decoding: JSONEncoder().encode(["amount": "250", "currency": "CNY", "code": open]), as: UTF8.self)
         let early = try other.put("/v1/payments/3002-3002-20991231-a", order)
-        #expect(early.status == 422 && early.body.contains("an id of today"), "\(early)")
+        #expect(early.status == 422 && early.body.contains("today"), "\(early)")
         for _ in 1...2 {
             let paid = try bank.put("/v1/payments/\(bank.id("bill"))", order)
             #expect(paid.json["status"] as? String == "accepted" && paid.json["bill"] as? String == "INV-3", "\(paid)")

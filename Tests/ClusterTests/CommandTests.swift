@@ -71,7 +71,7 @@ struct CommandTests {
         ["payment", "void", "17-1-20261123-1"], ["oversight", "export"],
         ["window"], ["window", "show", "1"], ["window", "positions", "1"], ["settle"], ["simulate", "central-bank"],
         ["window", "statement", "17", "--window", "1"], ["plan"], ["agreement", "show"],
-        ["agreement", "sign", "--debtor", "17", "--instructing", "1"], ["exchange", "list"],
+        ["agreement", "sign", "--debtor", "17", "--account", "42"], ["exchange", "list"],
         [
             "exchange", "pay", "--debtor", "17", "--instructing", "1", "--source-amount", "0.05", "--merchant", "5001",
             "--amount",

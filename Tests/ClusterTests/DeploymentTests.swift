@@ -85,10 +85,55 @@ extension RealProcesses {
         try backup.awaitWhileRunning("a backup that can be restored") { try cluster.backupAge() != nil }
     }
 
+    @Test func theExportUnitNeedsOnlyTheRegulatorsCertificate() throws {
+        let cluster = try LocalCluster.up(nodes: 1, shards: 1, ownNetwork: true)
+        defer { cluster.end() }
+        #expect(try cluster.generate("systemd").code == 0)
+        let machine = try Machine(beside: cluster, name: "regulator")
+        for name in ["ca.pem", "regulator.pem", "regulator.key"] {
+            try machine.write("/etc/suanpan/\(name)", cluster.text("certificates/\(name)"))
+        }
+        func start(_ words: String) throws -> Child {
+            let arguments = words.components(separatedBy: " ").map(machine.moved)
+            return try cluster.launch(machine.isolated([LocalCluster.binary()] + arguments))
+        }
+        func run(_ words: String) throws {
+            let outcome = try start("\(words) --dir /var/lib/suanpan/export").wait()
+            try #require(outcome.code == 0, "\(outcome)")
+        }
+        let node = try #require(
+            Self.find("nodes.0", in: Yams.load(yaml: cluster.text("topology.yaml"))) as? [String: Any])
+        try run("cluster connect --seed \(node["address"]!):\(node["port"]!) --certificates /etc/suanpan")
+        let unit = try #require(Self.settings(cluster.text("../systemd/suanpan-export.service"))["ExecStart"])
+        let exporter = try start(unit.replacingOccurrences(of: "/usr/local/bin/suanpan ", with: ""))
+        #expect(try cluster.submit(Payment(sequence: 1, creditor: 2)).code == 0)
+        try cluster.mustRun(["window", "cut-off"])
+        try exporter.awaitWhileRunning("the window") { exporter.out.contains("window 1 is complete") }
+        try run("oversight check")
+        try run("oversight block list")
+
+        // The lag stays short while the cluster is idle, and grows when the exporter cannot know.
+        var lag = 0.0
+        try eventually("a lag that falls") {
+            let before = lag
+            lag = try Self.exportLag(cluster) ?? 0
+            return lag > 0 && lag < before
+        }
+        try cluster.mustRun(["cluster", "kill", "1"])
+        try eventually("a lag that grows") { try Self.exportLag(cluster) ?? 0 > lag + 3 }
+    }
+
+    private static func exportLag(_ cluster: LocalCluster) throws -> Double? {
+        let page = try cluster.launch(["curl", "-s", "http://127.0.0.1:7390/metrics"]).wait().out
+        return page.firstMatch(of: /\nsuanpan_export_lag_seconds (\S+)/).flatMap { Double($0.1) }
+    }
+
     @Test func systemdFindsTheUnitsHardened() throws {
         let cluster = try LocalCluster()
         defer { cluster.end() }
-        for unit in ["suanpan-node@.service", "suanpan-gateway.service", "suanpan-backup.service"] {
+        for unit in [
+            "suanpan-node@.service", "suanpan-gateway.service", "suanpan-backup.service", "suanpan-export.service",
+        ] {
             let file = "\(Self.repository)/cluster/systemd/\(unit)"
             // The threshold is in tenths: an exposure of at most 2.4.
             let judged = try cluster.launch(["systemd-analyze", "security", "--offline=true", "--threshold=24", file])
@@ -191,7 +236,7 @@ extension RealProcesses {
         #expect(generated.code == 0, "\(generated)")
         let file = try Yams.load(yaml: cluster.text("../compose/compose.yaml"))
         let services = try #require(Self.find("services", in: file) as? [String: [String: Any]])
-        #expect(services.keys.sorted() == ["backup", "node-1", "node-2", "node-3"])
+        #expect(services.keys.sorted() == ["backup", "export", "node-1", "node-2", "node-3"])
         let network = Self.find("networks.nodes.ipam.config.0", in: file) as? [String: String]
         #expect(network == ["subnet": "198.51.100.0/24", "gateway": "198.51.100.254"])
 
@@ -200,10 +245,13 @@ extension RealProcesses {
             let added = try cluster.launch(["ip", "address", "add", address, "dev", "lo"]).wait()
             #expect(added.code == 0, "\(added)")
         }
-        try FileManager.default.createDirectory(
-            atPath: "\(cluster.directory)/backup", withIntermediateDirectories: true)
-        for (name, service) in services {
-            let (settings, data) = name == "backup" ? ("topology.yaml", name) : ("\(name)/node.yaml", "\(name)/data")
+        for folder in ["backup", "oversight"] {
+            try FileManager.default.createDirectory(
+                atPath: "\(cluster.directory)/\(folder)", withIntermediateDirectories: true)
+        }
+        func start(_ name: String, as holder: String? = nil, settings: [String], data: String) throws {
+            let service = try #require(services[name])
+            let holder = holder ?? name
             #expect(service["read_only"] as? Bool == true)
             #expect(service["cap_drop"] as? [String] == ["ALL"])
             #expect(service["security_opt"] as? [String] == ["no-new-privileges:true"])
@@ -213,19 +261,26 @@ extension RealProcesses {
                 let target = try #require(volume["target"] as? String)
                 binds.append((source, target, volume["read_only"] as? Bool == true))
             }
-            let certificates = ["ca.pem", "revoked.pem", "\(name).pem", "\(name).key"].map { "certificates/\($0)" }
-            let readable = ([settings] + certificates).map { "\(cluster.directory)/\($0)" }
+            let certificates = ["ca.pem", "revoked.pem", "\(holder).pem", "\(holder).key"].map { "certificates/\($0)" }
+            let readable = (settings + certificates).map { "\(cluster.directory)/\($0)" }
             #expect(binds.filter { $0.isReadOnly }.map { $0.source } == readable)
             #expect(binds.filter { !$0.isReadOnly }.map { $0.source } == ["\(cluster.directory)/\(data)"])
 
             let command = try #require(service["command"] as? [String])
-            #expect(command[0] == "suanpan" && service["user"] is String)
+            #expect(service["user"] is String)
             let container = try Machine(beside: cluster, name: name)
-            let here: [String] = command.dropFirst().map { $0.hasPrefix("/") ? container.root + $0 : $0 }
-            _ = try cluster.launch(container.isolated([LocalCluster.binary()] + here, binds: binds))
+            let binary = try LocalCluster.binary()
+            let here: [String] = command.map { word in
+                word.replacing(/(^|\s)(suanpan|\/)/) { $0.1 + ($0.2 == "/" ? container.root + "/" : binary) }
+            }
+            _ = try cluster.launch(container.isolated(here, binds: binds))
         }
+        for node in 1...3 { try start("node-\(node)", settings: ["node-\(node)/node.yaml"], data: "node-\(node)/data") }
+        try start("backup", settings: ["topology.yaml"], data: "backup")
         try cluster.mustRun(["cluster", "init"])
-        for (name, service) in services where name != "backup" {
+        try start("export", as: "regulator", settings: [], data: "oversight")
+        try eventually("the exporter's metrics") { try Self.exportLag(cluster) != nil }
+        for (name, service) in services where name.hasPrefix("node") {
             let check = try #require(Self.find("healthcheck.test", in: service) as? [String])
             #expect(check[0] == "CMD")
             try eventually("\(name) is healthy") { try cluster.launch(Array(check.dropFirst())).wait().code == 0 }

@@ -60,8 +60,8 @@ extension RealProcesses {
         defer { cluster.end() }
         let chinese = String(repeating: "中国工商银行北京分行", count: 4)
         let rows = [
-            #"31,bank,active,CNY,10000,1000,\#(chinese),ICBKCNBJ,CNAPS,102100099996"#,
-            #"32,bank,active,CNY,0,1000,"Smith, ""Jones"" & Co",,USABA,021000021"#,
+            #"31,bank,active,CNY,10000,1000,\#(chinese),ICBKCNBJ,CNAPS,102100099996,33,https://bank.example"#,
+            #"32,bank,active,CNY,0,1000,"Smith, ""Jones"" & Co",,USABA,021000021,,"#,
         ]
         func exported() throws -> [String] {
             try cluster.mustRun(["participants", "list", "--csv"]).out.split(separator: "\n").map(String.init)

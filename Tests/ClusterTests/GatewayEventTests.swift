@@ -194,6 +194,9 @@ extension RealProcesses {
             payer.id("never"), as: "3002-3002-\(later)-1", isConfirmed: true)
         #expect(invented.status == 404, "this inbox has the whole day")
         let late = try cluster.addToGateway(18)
+        let own = #"{"original": "\#(late.id("1"))", "amount": "1", "currency": "CNY", "reason": "FRAD""#
+        #expect(try late.put("/v1/recalls/18-18-\(later)-1", own + "}").json["code"] as? String == "originalUnverified")
+        #expect(try late.put("/v1/recalls/18-18-\(later)-1", own + #", "to": 3001}"#).json["unverified"] != nil)
         func refund(_ original: String, isConfirmed: Bool) throws -> [String: Any] {
             try late.refund(payer.id(original), as: "18-18-\(later)-\(original)", isConfirmed: isConfirmed).json
         }

@@ -97,7 +97,7 @@ extension LocalCluster {
         }
     }
 
-    fileprivate func connect(as participant: Int) async throws -> SuanpanClient {
+    func connect(as participant: Int) async throws -> SuanpanClient {
         let files = files(of: participant)
         return try await SuanpanClient.connect(
             to: (1...3).map(address), authority: files[0], certificate: files[1], key: files[2], timeout: .seconds(30))

@@ -25,7 +25,6 @@ extension RealProcesses {
             try wallet.put(path, self.order(code, 25_000, for: price)).expect(422, "not quoted: the price is EUR 33.23")
         }
         try wallet.put(path, order.replacing("EUR", with: "JPY")).expect(422, "no rate from JPY to CNY")
-        try wallet.put("/v1/exchanges/\(wallet.id("tea"))", order).expect(422, "is a number")
         for other in [acquirer, stranger] { try other.put(path, order).expect(403, "does not name participant 3003") }
         try wallet.get(path).expect(404, "no payment of yours")
         let paid = try wallet.put(path, order)
@@ -60,7 +59,7 @@ extension RealProcesses {
         try eventually("the new rate") {
             try wallet.post("/v1/quotes", body(["code": code, "amount": "25000"]))["price"] == "3125"
         }
-        #expect(try wallet.put("/v1/exchanges/\(wallet.id("2"))", order)["status"] == "accepted", "the quote holds")
+        #expect(try wallet.put("/v1/exchanges/\(wallet.id("tea"))", order)["status"] == "accepted", "the quote holds")
 
         try aBillIsPaidOnce(cluster, wallet, stranger)
         try aRetryOutlivesItsQuote(cluster, path, order)
@@ -74,6 +73,10 @@ extension RealProcesses {
         let id = try #require(paid.json["id"] as? String)
         #expect(try cluster.mustRun(["exchange", "pay", bill, "--id", id]).out.hasPrefix("\(id)  accepted"))
         try wallet.put("/v1/exchanges/\(wallet.id("3"))", order(bill, 8_000, for: 1_000)).expect(409, "billPaid")
+        let till = try cluster.gateway(as: 3002)
+        let leg = try #require(paid.json["destinationLeg"] as? String)
+        #expect(try till.get("/v1/bills/\(till.id("INV-1"))")["status", "payment"] == "paid \(leg)")
+        #expect(try till.get("/v1/payments/\(leg)")["bill", "billMatch"] == "INV-1 paid")
         let domestic = body(["code": bill, "amount": "8000", "currency": "CNY"])
         try bank.put("/v1/payments/\(bank.id("bill"))", domestic).expect(409, "billPaid")
 
@@ -81,7 +84,9 @@ extension RealProcesses {
         let open = try cluster.code("--amount", "80.00", "--bill", "INV-2")
         try cluster.mustRun(["participants", "set", "3002", "--status", "suspended"])
         let failed = try cluster.run("exchange", "pay", open)
-        #expect(failed.code == 1 && failed.out.contains("rejected: the payee cannot be paid"), "\(failed)")
+        #expect(failed.code == 1 && failed.error.contains("a participant is suspended"), "\(failed)")
+        try cluster.run("exchange", "pay", "--merchant", "5005", "--amount", "80.00")
+            .expect(1, "rejected: the payee cannot be paid")
         try cluster.mustRun(["participants", "set", "3002", "--status", "active"])
         try cluster.mustRun(["exchange", "pay", open])
         #expect(try cluster.position(of: 3003).0 == 2 * 3_323 + 2 * 1_000)
@@ -93,10 +98,10 @@ extension RealProcesses {
         let (first, old) = try (wallet.get(path).body, #require(cluster.status().gateways?.first?.pid))
         let start = Date().addingTimeInterval(-3_600).formatted(.iso8601)
         let lines =
-            cluster.text("rates.csv").split(separator: "\n").prefix(2) + ["\(start),EUR,CNY,1,8,0,0.00,500.00\n"]
+            cluster.text("rates.csv").split(separator: "\n").prefix(3) + ["\(start),EUR,CNY,1,8,0,0.00,500.00\n"]
         try cluster.put("rates.csv", lines.joined(separator: "\n"))
         try wallet.post("/v1/quotes", body(["code": cluster.code(), "amount": "80000"])).expect(200, #""10000""#)
-        #expect(cluster.text("logs/gateway-1.log").contains("line 3: this rate was changed or removed"))
+        #expect(cluster.text("logs/gateway-1.log").contains("line 4: this rate was changed or removed"))
         kill(old, SIGKILL)
         try eventually("a new gateway") { try wallet.get(path).status == 200 }
         #expect(try wallet.put(path, order).body == first)

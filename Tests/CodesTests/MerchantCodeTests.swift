@@ -16,6 +16,10 @@ func sealed(_ text: String) -> String {
     return text + sum.zeroPadded(4, radix: 16).uppercased()
 }
 
+func billLink(_ name: String) -> MerchantCode.BillLink {
+    MerchantCode.BillLink(name: BillName(name)!, token: "512c00000000002a0123456789abcdef")
+}
+
 /// Codes that merchants show: their text, and what is wrong with others.
 struct MerchantCodeTests {
     private let bakery = Merchant(
@@ -33,12 +37,11 @@ struct MerchantCodeTests {
     }
 
     @Test func aBill() throws {
-        let code = MerchantCode(merchant: bakery.id, currency: yuan, amount: 1_999, bill: "INV-1", day: day)
+        let code = MerchantCode(merchant: bakery.id, currency: yuan, amount: 1_999, bill: billLink("INV-1"))
         let text = try code.text(for: bakery)
         let fields = [
-            "000201", "010212", "26270015example.wallet101045001", "27270015example.wallet201045001",
-            "28270015example.wallet301045001", "52045462", "5303156", "540519.99", "5802CN", "5913Corner Bakery",
-            "6008Hangzhou", "62440105INV-150310015example.suanpan010820261123",
+            "000201", "010212", "26630015example.suanpan010450010232512c00000000002a0123456789abcdef", "52045462",
+            "5303156", "540519.99", "5802CN", "5913Corner Bakery", "6008Hangzhou", "62090105INV-1",
         ]
         #expect(text == sealed(fields.joined()))
         #expect(try MerchantCode(text) == code)
@@ -51,17 +54,14 @@ struct MerchantCodeTests {
         #expect(try MerchantCode(text) == code)
     }
 
-    /// Without the number of a bill, two purchases at the same price have the same code.
-    @Test func onlyACodeWithABillIsForOnePurchase() throws {
-        for (bill, start) in [(nil, "000201010211"), ("7", "000201010212")] as [(String?, String)] {
-            let text = try MerchantCode(merchant: bakery.id, currency: yuan, amount: 500, bill: bill).text(for: bakery)
-            #expect(text.hasPrefix(start))
-            #expect(try MerchantCode(text).isForOnePurchase == (bill != nil))
+    @Test func onlyADynamicCodeWithATokenNamesABill() throws {
+        let tokenless = "26270015example.suanpan01045001530315662090105INV-1"
+        #expect(try MerchantCode(sealed("000201010211" + tokenless)).bill == nil)
+        #expect(fault(sealed("000201010212" + tokenless)) == .unregistered)
+        let text = try MerchantCode(merchant: bakery.id, currency: yuan, bill: billLink("INV-1")).text(for: bakery)
+        for (old, new) in [("010212", "010211"), ("010212", ""), ("62090105INV-1", "")] {
+            #expect(fault(sealed(String(text.dropLast(8)).replacing(old, with: new))) == .differsFromBill)
         }
-        // The program of another merchant writes words in the place of the number.
-        let words = "00020101021226270015example.wallet101045001530315662090505table"
-        let code = try MerchantCode(sealed(words))
-        #expect(code.isForOnePurchase && code.bill == "table")
     }
 
     @Test(arguments: [
@@ -86,7 +86,7 @@ struct MerchantCodeTests {
         var shop = bakery
         (shop.name, shop.city) = (String(repeating: "é", count: 30), String(repeating: "杭", count: 10))
         let code = MerchantCode(
-            merchant: MerchantID(.max), currency: yuan, bill: String(repeating: "9", count: 25), day: day)
+            merchant: MerchantID(.max), currency: yuan, bill: billLink(String(repeating: "9", count: 25)))
         #expect(try MerchantCode(code.text(for: shop)) == code)
     }
 
@@ -119,33 +119,16 @@ struct MerchantCodeTests {
         #expect(fault(text)?.description.contains("a code of another wallet") == true)
     }
 
-    /// All wallets must claim the same bill, whenever and however they scan it.
-    @Test func whatIsClaimed() throws {
-        func bill(_ text: String, on day: BusinessDay) throws -> Bill? {
-            let id = TransactionID(debtor: ParticipantID(17), instructing: ParticipantID(1), day: day, sequence: 1)
-            let payment = bakery.payment(id, kind: .qrMerchantPresented, amount: 1, currency: 156, from: 0)
-            return try MerchantCode(text).bill(paidBy: payment)
-        }
-        func code(_ bill: String?) throws -> String {
-            try MerchantCode(merchant: bakery.id, currency: yuan, bill: bill, day: day).text(for: bakery)
-        }
-        #expect(
-            try bill(code("42"), on: day.next)
-                == Bill(acquirer: bakery.acquirer, merchant: bakery.id, day: day, number: 42))
-        #expect(try bill(code(nil), on: day) == nil)
-        #expect(try Set(["42", "042", "INV-1", "INV-2"].map { try bill(code($0), on: day) }).count == 4)
-        // Another program has made these codes. They are dynamic, and have no bill.
-        let nameless = ["1.00", "2.00"].map {
-            sealed("00020101021226270015example.wallet10104500153031565404\($0)62070103***")
-        }
-        let claimed = try #require(try bill(nameless[0], on: day))
-        #expect(try claimed == bill(nameless[0].lowercased() + "\n", on: day) && claimed != bill(nameless[1], on: day))
+    @Test func eachNameIsAnotherBill() {
+        let names = ["42", "042", "INV-1", "inv-1"].compactMap(BillName.init)
+        #expect(Set(names.map { $0.id(at: bakery.acquirer, on: day) }).count == 4)
+        #expect(["", " 1", "***", "单", String(repeating: "9", count: 26)].compactMap(BillName.init).isEmpty)
     }
 
     /// One checksum in sixteen begins with a zero.
     @Test func everyChecksumHasFourDigits() throws {
         let texts = try (UInt64(100)...999).map { bill in
-            try MerchantCode(merchant: bakery.id, currency: yuan, bill: "\(bill)").text(for: bakery)
+            try MerchantCode(merchant: bakery.id, currency: yuan, bill: billLink("\(bill)")).text(for: bakery)
         }
         #expect(Set(texts.map(\.count)).count == 1 && texts.contains { $0.suffix(4).hasPrefix("0") })
         for text in texts { #expect(fault(text) == nil) }
@@ -184,13 +167,13 @@ struct MerchantCodeTests {
     }
 
     @Test func codesThatNobodyShouldPay() {
-        let shop = "00020101021126270015example.wallet101045001"
+        let shop = "00020101021126270015example.suanpan01045001"
         #expect(fault(sealed("\(shop)5303156")) == nil)
         let codes: [(text: String, fault: CodeError)] = [
-            ("\(shop)27270015example.wallet2010466665303156", .severalMerchants), (shop, .noCurrency),
+            ("\(shop)27270015example.suanpan010466665303156", .severalMerchants), (shop, .noCurrency),
             ("\(shop)5303999", .noCurrency), ("0002015303156", .noMerchant),
-            ("00020126270015example.wallet10104shop5303156", .noMerchant),
-            ("00020126270015example.wallet10104+5015303156", .noMerchant),
+            ("00020126270015example.suanpan0104shop5303156", .noMerchant),
+            ("00020126270015example.suanpan0104+5015303156", .noMerchant),
             ("\(shop)5303+15", .noCurrency), ("\(shop)53040156", .fieldLength(53, 3...3)),
             ("\(shop)5303\u{661}\u{665}\u{666}", .noCurrency),
             ("\(shop)5303156540519,99", .noAmount("19,99", in: yuan)),
@@ -204,7 +187,7 @@ struct MerchantCodeTests {
     }
 
     /// The specification says how long each field may be, for all wallets. So this comes before the wallets.
-    @Test(arguments: ["26270015example.wallet101045001", "29160012D15600000000"])
+    @Test(arguments: ["26270015example.suanpan01045001", "29160012D15600000000"])
     func fieldsThatAreTooLong(wallet: String) throws {
         let shop = "000201\(wallet)5303156"
         for (id, most) in [(54, 13), (59, 25), (60, 15), (61, 10)] {
@@ -221,21 +204,21 @@ struct MerchantCodeTests {
     /// A wallet of this network would pay less than the merchant wants.
     @Test(arguments: ["550201", "56045.00", "57015"])
     func aTipOrAFee(field: String) {
-        #expect(fault(sealed("00020126270015example.wallet101045001530315654041.00\(field)")) == .fee)
+        #expect(fault(sealed("00020126270015example.suanpan01045001530315654041.00\(field)")) == .fee)
     }
 
     /// One wallet would read the first field, and another wallet the last one.
     @Test func aFieldThatIsThereTwice() {
-        let shop = "00020101021126270015example.wallet101045001"
+        let shop = "00020101021126270015example.suanpan01045001"
         #expect(fault(sealed("\(shop)530315654041.005406100.00")) == .repeatedField(54))
         #expect(fault(sealed("\(shop)53031565303840")) == .repeatedField(53))
-        #expect(fault(sealed("\(shop)26270015example.wallet1010466665303156")) == .repeatedField(26))
-        #expect(fault(sealed("00020126350015example.wallet101045001010466665303156")) == .repeatedField(1))
+        #expect(fault(sealed("\(shop)26270015example.suanpan010466665303156")) == .repeatedField(26))
+        #expect(fault(sealed("00020126350015example.suanpan01045001010466665303156")) == .repeatedField(1))
     }
 
     /// 100.50 is an amount in yuan. Yen have no decimal places.
     @Test func theAmountFitsTheCurrency() throws {
-        let shop = "00020101021126270015example.wallet101045001"
+        let shop = "00020101021126270015example.suanpan01045001"
         let yen = try #require(CurrencyCode(number: 392))
         #expect(try MerchantCode(sealed("\(shop)53031565406100.50")).amount == 10_050)
         #expect(try MerchantCode(sealed("\(shop)53033925403100")).amount == 100)
@@ -245,7 +228,7 @@ struct MerchantCodeTests {
 
     /// The specification has such fields for other purposes, and later versions may have more.
     @Test func fieldsThatNobodyKnows() throws {
-        let text = "00020101021126270015example.wallet10104500153031565802CN8003new9904even"
+        let text = "00020101021126270015example.suanpan0104500153031565802CN8003new9904even"
         #expect(try MerchantCode(sealed(text)) == MerchantCode(merchant: bakery.id, currency: yuan))
     }
 
@@ -254,7 +237,8 @@ struct MerchantCodeTests {
         let faults: [CodeError] = [
             .link, .wrongChecksum, .endsEarly, .unreadable, .noNumber("x5"), .emptyField(59), .fieldLength(60, 1...15),
             .fieldLength(53, 3...3), .repeatedField(1), .noCurrency, .noAmount("0", in: yuan), .noMerchant,
-            .severalMerchants, .otherWallets, .fee, .wrongLength, .wrongDigit, .unknownWallet(prefix: 16),
+            .severalMerchants, .otherWallets, .fee, .wrongLength, .wrongDigit, .unknownWallet(prefix: "16"),
+            .unregistered, .differsFromBill,
         ]
         let steps = ["scan it again", "ask the merchant", "tell the merchant", "must use another wallet"]
         for text in faults.map(\.description) { #expect(steps.contains { text.contains($0) }, "\(text)") }

@@ -15,9 +15,9 @@ struct PayerCodeTests {
 
     @Test func aCodeOfEachWallet() throws {
         var random = SeededRandom(seed: 1)
-        for (wallet, prefix) in zip(WalletGroup.all, ["10", "25", "62"]) {
-            let code = PayerCode(of: wallet, using: &random)
-            #expect(code.text.utf8.count == 24 && code.text.hasPrefix(prefix) && code.wallet == wallet)
+        for prefix in ["10", "25", "99"] {
+            let code = PayerCode(prefix: prefix, using: &random)
+            #expect(code.text.utf8.count == 24 && code.text.hasPrefix(prefix) && code.prefix == prefix)
             #expect(try Code(code.text) == .payer(code))
         }
         #expect(try PayerCode(Self.text).text == Self.text)
@@ -26,7 +26,7 @@ struct PayerCodeTests {
     /// If some digits were the same in all codes, or followed from other codes, it would be easier to guess a code.
     @Test func allDigitsAreRandom() {
         var random = SeededRandom(seed: 2)
-        let codes = (0..<1_000).map { _ in Array(PayerCode(of: WalletGroup.all[0], using: &random).text) }
+        let codes = (0..<1_000).map { _ in Array(PayerCode(prefix: "10", using: &random).text) }
         for index in 2..<24 { #expect(Set(codes.map { $0[index] }).count == 10, "digit \(index)") }
         #expect(Set(codes).count == codes.count)
     }
@@ -40,17 +40,6 @@ struct PayerCodeTests {
                 #expect(fault(String(changed)) == .wrongDigit)
             }
         }
-    }
-
-    @Test(arguments: [("10", 1), ("15", 1), ("16", nil), ("25", 2), ("62", 3), ("99", nil)] as [(String, UInt32?)])
-    func thePrefixSaysWhoseWalletItIs(prefix: String, institution: UInt32?) throws {
-        let middle = Self.text.dropFirst(2).dropLast()
-        // One of the ten check digits is the right one.
-        let codes = (0...9).map { "\(prefix)\(middle)\($0)" }
-        let wallets = codes.compactMap { try? PayerCode($0).wallet.institution.rawValue }
-        #expect(wallets == [institution].compactMap { $0 })
-        let isRefused = codes.contains { fault($0) == .unknownWallet(prefix: Int(prefix) ?? 0) }
-        #expect(isRefused == (institution == nil))
     }
 
     @Test(arguments: [

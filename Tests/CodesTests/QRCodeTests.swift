@@ -38,8 +38,7 @@ struct QRCodeTests {
         let shop = Merchant(
             id: MerchantID(5_002), acquirer: ParticipantID(2), account: 9, category: 5_462, name: "老王面包店", city: "杭州")
         let bill = MerchantCode(
-            merchant: shop.id, currency: CurrencyCode(number: 156)!, amount: 1_999, bill: "INV-1",
-            day: BusinessDay(20_780))
+            merchant: shop.id, currency: CurrencyCode(number: 156)!, amount: 1_999, bill: billLink("INV-1"))
         let code = try #require(QRCode(bill.text(for: shop)))
         let drawn = Set(code.svg.matches(of: /M(\d+) (\d+)h1v1/).map { [Int($0.1), Int($0.2)] })
         let lines = code.picture(hasColours: false).split(separator: "\n").map(Array.init)

@@ -15,7 +15,7 @@ struct RandomCodeTests {
 
     private static func code(merchant: UInt64, amount: UInt64?, bill: String?) -> String {
         let code = MerchantCode(
-            merchant: MerchantID(merchant), currency: yuan, amount: amount, bill: bill, day: BusinessDay(20_780))
+            merchant: MerchantID(merchant), currency: yuan, amount: amount, bill: bill.map(billLink))
         return (try? code.text(for: shop(code.merchant))) ?? ""
     }
 
@@ -32,8 +32,7 @@ struct RandomCodeTests {
         case .merchant(let code):
             let again = try MerchantCode(code.text(for: shop(code.merchant)))
             #expect(again.merchant == code.merchant && again.currency == code.currency, "\(text)")
-            #expect(again.amount == code.amount && again.bill == code.bill && again.day == code.day, "\(text)")
-            #expect(again.isForOnePurchase == code.isForOnePurchase, "\(text)")
+            #expect(again.amount == code.amount && again.bill == code.bill, "\(text)")
         case .payer(let code): #expect(try PayerCode(code.text) == code, "\(text)")
         // Nobody can pay it.
         case .foreign: return false
@@ -73,7 +72,7 @@ struct RandomCodeTests {
     @Test func damagedCodesOfPayers() throws {
         var random = SeededRandom(seed: 2)
         for _ in 0..<Self.count {
-            let code = PayerCode(of: WalletGroup.all[Int(random.below(3))], using: &random)
+            let code = PayerCode(prefix: "\(10 + random.below(90))", using: &random)
             #expect(try Self.isRead(code.text))
             _ = try Self.isRead(Self.mutated(code.text, &random))
             // The check digit finds every wrong digit.

@@ -16,7 +16,7 @@ struct VersionTests {
         cluster.settle()
         let refusal = try #require(client.refusals[0])
         #expect(refusal.code == .unsupportedVersion && client.connection == nil)
-        #expect(refusal.message.contains("protocol version 8, and the other one version 1"), "\(refusal)")
+        #expect(refusal.message.contains("protocol version 9, and the other one version 1"), "\(refusal)")
     }
 
     @Test("a node that writes other entries is refused, with the reason")
@@ -26,10 +26,10 @@ struct VersionTests {
         // A later program takes the place of node 3.
         cluster.kill(NodeID(3))
         let peer = TestPeer(ReplicaID(3), of: cluster.machine(NodeID(1)), cluster)
-        peer.sendNotice(schema: 16)
+        peer.sendNotice(schema: 17)
         cluster.settle()
         let refusal = try #require(peer.client.refusals[0])
         #expect(refusal.code == .unsupportedVersion && peer.client.connection == nil)
-        #expect(refusal.message.hasPrefix("node 3 writes entries of schema 16, and node 1 of schema 15"), "\(refusal)")
+        #expect(refusal.message.hasPrefix("node 3 writes entries of schema 17, and node 1 of schema 16"), "\(refusal)")
     }
 }

@@ -72,7 +72,7 @@ private func xml(_ bytes: [UInt8]) throws {
         for one in returns {
             forward(.refund(1, of: paid, id: paid.id), try one.canonical(), one.reference, [nobody, nobody])
         }
-    case .statuses: break
+    case .statuses, .recalls: break
     }
 }
 
@@ -97,7 +97,7 @@ private func qr(_ bytes: [UInt8]) throws {
         let mixed = low ^ low >> 4
         return (sum << 8) ^ (mixed << 12) ^ (mixed << 5) ^ mixed
     }
-    _ = try MerchantCode(text + "6304" + checksum.zeroPadded(4, radix: 16)).reference
+    _ = try MerchantCode(text + "6304" + checksum.zeroPadded(4, radix: 16)).bill
 }
 
 private func iso8583(_ bytes: [UInt8]) throws {

@@ -1,4 +1,5 @@
 import SuanpanClearingModel
+import SuanpanCodes
 import SuanpanDigests
 import SuanpanGatewayModel
 import SuanpanText
@@ -94,7 +95,7 @@ struct RequestTests {
     @Test func aMessageNamesTheBillThatItsRecordPays() throws {
         var record = Instruction(
             id: id.transaction, kind: .qrMerchantPresented, amount: 5_200, currency: 156, creditor: ParticipantID(2))
-        record.reference = 42
+        record.bill = BillName("42")?.id(at: record.creditor, on: record.id.day)
         for bill in ["42", "43", "INV-42"] {
             let order = try PaymentOrder(json: Array(Self.body.utf8))
             let made = try order.submission(id, completing: record, bill: bill, key: key)

@@ -1,4 +1,5 @@
 import SuanpanClearingModel
+import SuanpanCodes
 import SuanpanDigests
 import SuanpanGatewayModel
 import SuanpanText
@@ -17,22 +18,35 @@ struct WalletOrderTests {
             {"code": "x", "amount": "\#(amount)", "price": "1000", "priceCurrency": "EUR", "text": "tea",
              "debtor": {"account": "DE89370400440532013000", "name": "Zoë"}}
             """#
-        return try WalletOrder(json: Array(body.utf8)).submission(
+        let unclaimed = try WalletOrder(json: Array(body.utf8)).submission(
             PaymentID("3-3-20261123-\(reference)")!, paying: shop ?? self.shop, in: CurrencyCode(letters: "CNY")!,
             bill: "INV-1", through: (ParticipantID(4), ParticipantID(5)), key: key)
+        var record = unclaimed.record
+        record.bill = BillName("INV-1")!.id(at: self.shop.acquirer, on: record.id.day)
+        record.acceptBy = 1
+        return try Submission(record, unclaimed.message, key: key)
     }
 
     @Test func aRetryIsKnownAfterTheMerchantHasMoved() throws {
         let first = try submission()
         #expect(first.record.order == ExchangeOrder(amount: 7_750, payee: shop.acquirer, provider: ParticipantID(5)))
         var moved = shop
-        (moved.acquirer, moved.account) = (ParticipantID(1), 7)
+        moved.account = 7
         #expect(try submission().record == first.record && submission(to: moved).isRetry(of: first.record))
         moved.id = MerchantID(5_006)
         #expect(
             try !submission(to: moved).isRetry(of: first.record) && !submission(amount: 7_749).isRetry(of: first.record)
         )
-        #expect(throws: Problem.self) { try submission("order-1") }
+    }
+
+    @Test func aMessageNamesOnlyTheBillOfItsRecord() throws {
+        let source = try submission("order-1")
+        #expect(Message(bytes: source.bytes, of: source.record, key: key) == source.message)
+        var other = source.record
+        for bill in [nil, BillName("INV-2")?.id(at: shop.acquirer, on: other.id.day)] {
+            other.bill = bill
+            #expect(Message(bytes: source.bytes, of: other, key: key) == nil && !source.isRetry(of: other))
+        }
     }
 
     @Test func bothLegsHaveOneMessageWhichMustFitThem() throws {

@@ -4,6 +4,23 @@ import SuanpanISO20022
 import Testing
 
 struct ReadingTests {
+    @Test(arguments: [
+        ("15:59:59.5Z", "20261123"), ("16:00:00Z", "20261124"), ("12:00:00-04:00", "20261124"),
+        ("00:30:00+09:00", "20261122"), ("23:00:00", "20261123"),
+    ])
+    func aRecallHasTheBusinessDayOfItsCreation(time: String, day: String) throws {
+        let text = """
+            <Document xmlns="urn:iso:std:iso:20022:tech:xsd:camt.056.001.08"><FIToFIPmtCxlReq><Assgnmt><Id>1</Id>
+            <CreDtTm>2026-11-23T\(time)</CreDtTm></Assgnmt><Undrlyg><TxInf><OrgnlTxId>1</OrgnlTxId>
+            <CxlRsnInf><Rsn><Cd>FRAD</Cd></Rsn></CxlRsnInf></TxInf></Undrlyg></FIToFIPmtCxlReq></Document>
+            """
+        var days: [String] = []
+        if case .recalls(let steps) = try InboundMessage(Array(text.utf8)).content() {
+            days = steps.map { $0.day(in: ClearingCalendar(zoneOffsetMinutes: 480)).compactText }
+        }
+        #expect(days == [day])
+    }
+
     @Test func aCreditTransfer() throws {
         let transfer = try #require(transfers(pacs008()).first)
         #expect(transfer.reference == uetr && transfer.day.compactText == "20261123" && transfer.text == "Invoice 42")
@@ -55,7 +72,7 @@ struct ReadingTests {
         ("<ChrgBr>", "<IntrBkSttlmAmt Ccy='CNY'>1</IntrBkSttlmAmt><ChrgBr>", "FF01"),
         ("<Othr>", "<Othr xmlns='urn:x'>", "FF01"), ("<ChrgBr>", "<Tip/><ChrgBr>", "FF01"),
         ("urn:iso:std:iso:20022", "urn:other", "FF01"), ("008.001.08", "008.001.02", "notSupported"),
-        ("pacs.008", "camt.056", "notSupported"), ("FIToFICstmrCdtTrf", "PmtRtr", "FF01"),
+        ("pacs.008", "camt.055", "notSupported"), ("FIToFICstmrCdtTrf", "PmtRtr", "FF01"),
         ("Secret Name", "Secret &name;", "FF01"), ("Secret Name", "Secret<Nm/>", "FF01"),
         ("Secret Name", String(repeating: "Secret", count: 24), "CH16"), ("</Document>", "</Document><a/>", "FF01"),
         ("</Document>", "", "FF01"),

@@ -87,7 +87,7 @@ class Shop:
     def __init__(self):
         self.local = threading.local()
         self.day = self.call(ACQUIRER, "GET", "caller").json()["day"]
-        self.outcomes, self.paid, self.refunds = {}, {}, set()
+        self.outcomes, self.paid, self.refunds, self.agreements = {}, {}, set(), {}
 
     def call(self, caller, method, path, body=None):
         session = vars(self.local).get(caller) or vars(self.local).setdefault(caller, requests.Session())
@@ -99,16 +99,31 @@ class Shop:
         for _ in range(100):
             response = self.call(caller, "PUT", path, {**body, "currency": "CNY"})
             if response.status_code == 200:
-                return response.json()["outcome"]
+                return response.json()
             assert response.status_code in (202, 429, 503), response.text
             time.sleep(0.2)
         raise AssertionError(f"{path} has no outcome")
+
+    def bind(self, number, card, order):
+        """Signs an agreement, with a first payment for every third card. Returns its number, if it is accepted."""
+        signing, first = f"{NETWORK}-{ACQUIRER}-{self.day}-{PAYMENTS + number}", 0 if number % 3 else 100
+        result = self.decide(ACQUIRER, f"agreements/{signing}", {**order, "amount": str(first)})
+        self.outcomes[signing] = result["outcome"]
+        if result["outcome"] != "accepted":
+            return None
+        self.agreements[signing] = (result["agreement"], str(ACQUIRER), card)
+        if first:
+            self.paid[signing] = (card, first)
+        return result["agreement"]
 
     def sell(self, number):
         draw = random.Random(f"{SEED} {number}")
         payment, card, amount = f"{NETWORK}-{ACQUIRER}-{self.day}-{number}", draw.choice(CARDS), draw.randint(9, 99999)
         order = {"amount": str(amount), "debtor": {"account": card}, "creditor": {"participant": PAYEE}}
-        self.outcomes[payment] = self.decide(ACQUIRER, f"payments/{payment}", order)
+        if number % 5 == 0 and (agreement := self.bind(number, card, order)):
+            order["agreement"] = agreement
+        self.outcomes[payment] = self.decide(ACQUIRER, f"payments/{payment}", order)["outcome"]
+        assert self.outcomes[payment] != "agreementMissing", f"the link has forgotten the agreement of {payment}"
         if self.outcomes[payment] != "accepted":
             # Otherwise an outage would use up the payments.
             return time.sleep(0.5)
@@ -117,7 +132,7 @@ class Shop:
         for part in range(draw.choice([0, 0, 0, 0, 0, 1, 3])):
             refund, back = f"{PAYEE}-{PAYEE}-{self.day}-{3 * number + part}", cuts[part + 1] - cuts[part]
             order = {"original": payment, "originalAmount": str(amount), "amount": str(back)}
-            assert self.decide(PAYEE, f"refunds/{refund}", order) == "accepted"
+            assert self.decide(PAYEE, f"refunds/{refund}", order)["outcome"] == "accepted"
             self.refunds.add((refund, payment, back))
 
 
@@ -127,6 +142,7 @@ def compare(shop, issuer):
     booked, paid = sorted((c["id"], (c["card"], c["amount"])) for c in charges), sorted(shop.paid.items())
     assert booked == paid, f"the books differ: {set(booked) ^ set(paid)}"
     assert sorted(issuer.refunds.values()) == sorted(shop.refunds), set(issuer.refunds.values()) ^ shop.refunds
+    assert issuer.agreements == shop.agreements, issuer.agreements.items() ^ shop.agreements.items()
     for charge in charges:
         assert abs(charge["credited"] - charge["billed"] * charge["refunded"] / charge["amount"]) < 1, charge
     owed = sum(charge["amount"] - charge["refunded"] for charge in charges)
@@ -143,7 +159,7 @@ def compare(shop, issuer):
     assert not [token for token, card in issuer.cards.items() if token in log or card in log], "the log has a token"
 
     # A run without these would prove little.
-    wanted = FAULTS + ADVICE_FAULTS + ["charge reversed", "repeated refund", "overtaken"]
+    wanted = FAULTS + ADVICE_FAULTS + ["charge reversed", "repeated refund", "overtaken", "0100", "debit under agreement"]
     assert all(issuer.counts[name] for name in wanted), issuer.counts
     assert any(shop.outcomes[payment] == reason != "debitDeclined" for payment, reason in issuer.declined.items())
     assert len(paid) > PAYMENTS / 5 and any(charge["refunded"] == charge["amount"] for charge in charges)

@@ -23,7 +23,7 @@ logging.getLogger("asyncio").setLevel(logging.ERROR)
 
 
 def field_90(request):
-    return f"0200{request['11']}{request['7']}{request['32']:0>11}{0:011}"
+    return f"{request['t']}{request['11']}{request['7']}{request['32']:0>11}{0:011}"
 
 
 class Issuer:
@@ -39,13 +39,14 @@ class Issuer:
         self.refunds = {}
         self.originals = {}  # the payment id, by field 90
         self.declined = {}  # the expected reason, by payment id
+        self.agreements = {}  # number, wallet and card, by the id of the signing
         self.requested = set()
         self.errors = []
         self.counts = collections.Counter()
         self.pending = set()
         self.writer = None
         self.faults = {"0200": self.spread(FAULTS, every=7), "0420": self.spread(ADVICE_FAULTS, every=4),
-                       "0220": self.spread(ADVICE_FAULTS, every=4)}
+                       "0220": self.spread(ADVICE_FAULTS, every=4), "0100": self.spread(FAULTS, every=4)}
 
     @staticmethod
     def spread(faults, every):
@@ -94,8 +95,8 @@ class Issuer:
         response = {**request, "t": f"{int(kind) + 10:04}", "39": "00"}
         if kind == "0800":
             return self.send(response)
-        if kind == "0200":
-            assert request["48"] not in self.requested, "the link has sent a 0200 twice"
+        if kind in ("0100", "0200"):
+            assert request["48"] not in self.requested, "the link has sent a request twice"
             self.requested.add(request["48"])
         fault = next(self.faults[kind])
         self.counts[fault] += 1
@@ -105,14 +106,14 @@ class Issuer:
             return self.send({**response, "39": "96"})
         while fault == "late request" and request["48"] not in self.reversed:
             await asyncio.sleep(0.1)
-        {"0200": self.authorise, "0420": self.reverse, "0220": self.refund}[kind](request, response)
+        {"0420": self.reverse, "0220": self.refund}.get(kind, self.authorise)(request, response)
         await asyncio.sleep({"late response": 8.5, "slow response": 1.5}.get(fault, self.random.uniform(0, 0.1)))
         if fault == "malformed":
             self.send(bytes(iso8583.encode(dict(response), SPEC)[0][:-3]))
         elif fault == "unsolicited":
             self.send({**response, "37": "ZZ0000000001"})
         elif fault == "wrong amount":
-            response["4"] = f"{int(request['4']) - 1:012}"
+            response["4"] = f"{int(request['4']) + 1:012}"
         elif fault == "hang up" and self.counts[fault] % 10 == 1:
             return self.writer.transport.abort()
         for _ in range({"lose response": 0, "repeat response": 2}.get(fault, 1)):
@@ -122,12 +123,19 @@ class Issuer:
         payment = request["48"]
         assert request["3"] == "000000" and request["49"] == "156"
         card = self.cards[request["102"]]
+        use, agreement = request.get("62", "")[:1], (request.get("62", "")[1:], request["32"], card)
+        assert (request["t"] == "0100") == (int(request["4"]) == 0), "only an account verification has no amount"
+        if use == "D":
+            assert agreement in self.agreements.values(), "a debit names no agreement of its wallet and card"
+            self.counts["debit under agreement"] += 1
         if payment in self.reversed or payment in self.charges:
             self.counts["overtaken"] += 1
             response["39"] = "94"
         elif self.random.random() < 0.1:
             response["39"] = self.random.choice(sorted(DECLINES))
             self.declined[request["48"]] = DECLINES[response["39"]]
+        elif request["t"] == "0100":
+            response["39"] = self.random.choice(["00", "85"])
         else:
             currency, decimals, rate = self.random.choice(CURRENCIES)
             rate += self.random.randrange(1000)
@@ -137,10 +145,15 @@ class Issuer:
             self.charges[payment] = dict(
                 id=request["48"], card=card, amount=int(request["4"]), billed=billed, rate=(str(rate), currency),
                 refunded=0, credited=0)
+        if response["39"] in ("00", "85"):
             self.originals[field_90(request)] = payment
+            if use == "S":
+                self.agreements[payment] = agreement
 
     def reverse(self, request, _):
         self.reversed.add(request["48"])
+        if self.agreements.pop(request["48"], None):
+            assert self.originals[request["90"]] == request["48"], "a reversal names another signing"
         if self.charges.pop(request["48"], None):
             assert self.originals[request["90"]] == request["48"], "a reversal names another 0200"
             self.counts["charge reversed"] += 1

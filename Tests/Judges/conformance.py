@@ -22,7 +22,8 @@ ISO = "urn:iso:std:iso:20022:tech:xsd:"
 # Two organisations. Each has one BIC, and is a participant in each currency.
 PAYER, PAYEE = "PAYRUS33", "PAYEUS33"
 BANKS = {"USD": (4101, 4102), "GBP": (4103, 4104), "SGD": (4105, 4106)}
-SUPPORTED = ["pacs.008.001.08", "pacs.002.001.10", "pacs.004.001.09", "pacs.004.001.10", "pacs.028.001.03"]
+SUPPORTED = ["pacs.008.001.08", "pacs.002.001.10", "pacs.004.001.09", "pacs.004.001.10", "pacs.028.001.03",
+             "camt.056.001.08", "camt.029.001.09"]
 written = collections.defaultdict(list)
 
 
@@ -81,7 +82,8 @@ def event(bank, kind, reference):
     """Waits for an event, and returns its messages."""
     for _ in range(20):
         for one in events[bank]:
-            if one["type"] == kind and one["payment"]["id"].endswith(reference):
+            payment = one["notice"]["original"] if "notice" in one else one["payment"]["id"]
+            if one["type"] == kind and payment.endswith(reference):
                 return one["iso20022"]
         after = f"&after={cursors[bank]}" if bank in cursors else ""
         page = json.loads(call(bank, "GET", f"/v1/events?format=iso20022&wait=1{after}"))
@@ -152,6 +154,38 @@ def leaves(text):
     return [(leaf.tag, leaf.text, leaf.attrib) for one in fields for leaf in one.iter() if len(leaf) == 0]
 
 
+def check_recall(name, sample, uetr):
+    """A camt.056 or a camt.029, after the payment that it is about."""
+    payer, payee = BANKS["USD"]
+    references = [field(sample, name) or "1" for name in ["OrgnlTxId", "OrgnlEndToEndId"]]
+    amount = field(sample, "OrgnlIntrBkSttlmAmt") or "1.00"
+    expect(send(payer, transfer(uetr, amount, "USD", *references)), "PDNG", name)
+    approve(payee, uetr)
+
+    def assigned(sender, receiver):
+        text = replaced(adapted(sample, sender, receiver, uetr), "CreDtTm", f"{DATE}T00:00:00-04:00")
+        for role, bic in [("Assgnr", sender), ("Assgne", receiver)]:
+            text = replaced(text, role, f"<Agt><FinInstnId><BICFI>{bic}</BICFI></FinInstnId></Agt>")
+        return replaced(text, "OrgnlMsgId", uetr[:35])
+
+    if "FIToFIPmtCxlReq" in sample:
+        expect(send(payee, assigned(PAYEE, PAYER)), "AG09", f"{name} from the payee")
+        for _ in range(2):
+            expect(send(payer, assigned(PAYER, PAYEE)), "RCVD", name)
+        expect(field(event(payee, "recall", uetr)["camt.056"], "OrgnlTxId"), references[0], name)
+        return "RCVD"
+    recall = {"original": f"{payer}-{payer}-{DAY}-{uetr}", "amount": "50", "currency": "USD", "reason": "<&>" * 11,
+              "text": "é" * 420}
+    call(payer, "PUT", f"/v1/recalls/{payer}-{payer}-{DAY}-{uetr[:8]}", json.dumps(recall))
+    case = field(event(payee, "recall", uetr)["camt.056"], "Id")
+    message = re.sub(r"(RslvdCase>\s*<(\w+:)?Id>)[^<]*", rf"\g<1>{case}", assigned(PAYEE, PAYER))
+    expected = "RCVD" if field(sample, "Conf") == "RJCR" else "CH16"
+    expect(send(payee, message), expected, name)
+    if expected == "RCVD":
+        expect(texts(keep(event(payer, "recallRefusal", uetr)["camt.029"]), "RslvdCase/Id"), [uetr[:8]], name)
+    return expected
+
+
 def check_sample(row):
     """Returns what has become of a sample."""
     name, kind = f"{row['set']}/{row['file']}", row["message"]
@@ -167,6 +201,8 @@ def check_sample(row):
     if row["header_result"] == "INVALID":
         expect(send(payee, sample), "FF01", name)
         sample = re.sub(r"<AppHdr.*</AppHdr>", "", sample, flags=re.S)
+    if kind.startswith("camt"):
+        return check_recall(name, sample, uetr)
     if not re.search(r"TxInf", sample):
         expect(send(payee, sample), "AM18", f"{name}, which has no transaction")
         return "AM18"
@@ -272,7 +308,7 @@ finally:
     gateway.terminate()
     gateway.wait()
 
-ours = "admi.002 camt.053 camt.054 head.001 pacs.002 pacs.004 pacs.008 pacs.009".split()
+ours = "admi.002 camt.029 camt.053 camt.054 camt.056 head.001 pacs.002 pacs.004 pacs.008 pacs.009".split()
 expect(sorted(name[:8] for name in written), ours, "the messages that Suanpan has written")
 for name, paths in written.items():
     command = ["xmllint", "--noout", "--quiet", "--schema", DATA / "xsd" / f"{name}.xsd", *paths]

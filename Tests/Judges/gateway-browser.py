@@ -184,6 +184,17 @@ def test_forms(browser, bank, day):
     see(browser, "#refund-result", f"CNY 4.00 go back to {HOSTILE}")
     click(browser, ".pay")
     see(browser, "#refund-result", "Refunded: CNY 4.00")
+    fill(browser, "refund", amount="4", reference="back")
+    see(browser, "#refund-result", "has refunded CNY 4.00 already")
+
+    other = json.loads(run("suanpan", "gateway", "add", "3002", "--json"))
+    credit = find(browser, "#refund [name=original]")[0].get_property("value")
+    recall = {"original": credit, "amount": "100", "currency": "CNY", "reason": "FRAD", "text": HOSTILE}
+    curl(other, f"recalls/3002-3002-{day}-recall", "-X", "PUT", "--data", json.dumps(recall))
+    see(browser, "#events", f"CNY 1.00 · FRAD · {HOSTILE}")
+    click(browser, "[name=refuse]")
+    click(browser, ".pay")
+    see(browser, "#refund-result", "The refusal is sent")
 
 
 def test_deposit():

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the commands of docs/small-bank.md and docs/concepts/abroad.md as they are printed, and the Python examples.
+# Runs the commands of the gateway's guides as they are printed, and the Python examples.
 # Usage: scripts/with-gateway.sh Tests/Judges/gateway-examples.sh
 set -euo pipefail
 root=$(realpath "$(dirname "$0")/../..")
@@ -67,4 +67,11 @@ if pay order/3 2>/dev/null; then fail "the payer has taken a new id for an old o
 run_page docs/concepts/abroad.md
 expect "the exchange" "accepted 3323" "$(jq -r '"\(.status) \(.sourceLeg.amount)"' exchange.json)"
 expect "the refund" accepted "$(grep '"kind":"refund"' page.out | jq -r .status)"
+
+run_page docs/products.md
+for name in table-1 table-2; do
+    bill=$GATEWAY_ADDRESS/v1/bills/3002-3002-$day-$name
+    expect "the bill $name" paid "$(curl -sS -K "$files/participant-3002.curl" "$bill" | jq -r .status)"
+done
+expect "the agreement" ended "$(suanpan agreement show --as 16 --json | jq -r '.[-1].status')"
 echo "The walk-throughs and the Python examples work."

@@ -22,6 +22,7 @@ def before_call(context, case, kwargs):
         return
     # With few references, the requests meet each other's payments.
     known = {"id": f"{PAYER}-{PAYER}-{DAY}-r{draw % 23}", "participant": PAYER, "window": 1}
+    known["merchant"] = f"{PAYER}00000{draw % 3}"
     for name in known.keys() & (case.path_parameters or {}).keys():
         case.path_parameters[name] = known[name]
     if "participant" in (case.query or {}):

@@ -9,6 +9,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 scripts/prerequisites.sh promtool:prometheus openssl:openssl
+scripts/duckdb.sh
 scripts/build.sh
 suanpan=$PWD/.build/release/suanpan
 work=$PWD/.build/monitoring
@@ -19,6 +20,7 @@ export XDG_STATE_HOME=$PWD/.build/state
 # No cluster takes a port below 7400 by itself.
 address=127.0.0.1:7399
 backup_address=127.0.0.1:7398
+export_address=127.0.0.1:7397
 fail() { echo "monitoring-test: $*" >&2; exit 1; }
 
 remove_cluster() {
@@ -60,7 +62,8 @@ begin() {
     for kind in prometheus alerts grafana; do "$suanpan" cluster generate "$kind" --output "$files"; done
     # Prometheus scrapes every second, so that the test need not wait for it.
     sed -i 's/_interval: 5s/_interval: 1s/' "$files/prometheus.yml"
-    echo "  - {job_name: backup, static_configs: [{targets: ['$backup_address']}]}" >>"$files/prometheus.yml"
+    echo "  - {job_name: clients, static_configs: [{targets: ['$backup_address', '$export_address']}]}" \
+        >>"$files/prometheus.yml"
     # This also checks alerts.yml, because prometheus.yml names it.
     promtool check config "$files/prometheus.yml"
     prometheus --config.file "$files/prometheus.yml" --storage.tsdb.path "$work/data" --web.listen-address "$address" \
@@ -121,6 +124,10 @@ await "full availability" finds "cluster:suanpan_availability:ratio == 1"
 await_alerts NoBackup
 "$suanpan" backup "$work/backup" --admin "$backup_address" >"$work/backup.log" 2>&1 &
 started+=($!)
+"$suanpan" oversight export --admin "$export_address" >"$work/export.log" 2>&1 &
+exporter=$!
+started+=("$exporter")
+await "a current archive" finds "resets(suanpan_export_lag_seconds[1m]) > 0"
 await "no alert" finds "absent(ALERTS{alertname!~'SuanpanDisk(FillingUp|Slow)'})"
 
 # The wallet and the issuer get no refund any more.
@@ -153,7 +160,8 @@ await_alerts ProviderDown
 await_alerts NoLeader NodeDown GatewayCheckFailing GatewayBehind BackupBehind AvailabilityBurn
 await "no availability" finds "cluster:suanpan_availability:ratio == 0"
 "$suanpan" cluster down >/dev/null
-await_alerts GatewayDown
+kill "$exporter"
+await_alerts GatewayDown ExportBehind
 
 # Each node has every shard. Node 3 misses the next maps, the rebalance waits for it, and then it counts as dead.
 begin --nodes 3 --shards 1

@@ -58,6 +58,10 @@ tests:
       # One backup is behind, and another one has stopped.
       - {series: 'suanpan_backup_lag_seconds{instance="1"}', values: 11+0x250}
       - {series: 'suanpan_backup_lag_seconds{instance="2"}', values: 1 stale _x250}
+      - {series: 'suanpan_export_lag_seconds{instance="1"}', values: 61+0x250}
+      - {series: 'suanpan_export_lag_seconds{cluster="2"}', values: 1 stale _x250}
+      - {series: 'suanpan_export_unchecked_windows{instance="3"}', values: 65+0x250}
+      - {series: 'suanpan_export_gaps{instance="4"}', values: 0 1+0x250}
       - {series: 'suanpan_card_signed_on{gateway="card-link"}', values: 0+0x250}
       - {series: 'suanpan_card_oldest_row_seconds{gateway="card-link"}', values: 16+15x250}
       - {series: 'suanpan_gateway_provider_running{gateway="2"}', values: 0+0x250}
@@ -103,6 +107,7 @@ tests:
           - {labels: '{alertname="SuanpanGatewayBehind"}', value: 1}
           - {labels: '{alertname="SuanpanCardIssuerDown"}', value: 1}
           - {labels: '{alertname="SuanpanBackupBehind"}', value: 2}
+          - {labels: '{alertname="SuanpanExportBehind"}', value: 4}
           - {labels: '{alertname="SuanpanGatewayLimitFull"}', value: 1}
           - {labels: '{alertname="SuanpanProviderDown"}', value: 1}
       - expr: *new
@@ -205,6 +210,9 @@ tests:
       # Node 4 is always scraped before it has the next map.
       - {series: 'suanpan_map_number{node="1"}', values: 2+1x200 202+0x280}
       - {series: 'suanpan_map_number{node="4"}', values: 1+1x200 202+0x280}
+      - {series: 'suanpan_export_lag_seconds{instance="1"}', values: 60+0x480}
+      # That exporter has replaced this one.
+      - {series: 'suanpan_export_lag_seconds{instance="2"}', values: 1 stale _x480}
       # The backup stops for five minutes.
       - {series: 'suanpan_backup_age_seconds{node="1"}', values: 1+0x40 16+15x20 1+0x420}
     promql_expr_test:

@@ -11,6 +11,12 @@ if ! cmp -s Tests/Judges/spark-requirements.txt "$environment/requirements.txt";
     cp Tests/Judges/spark-requirements.txt "$environment/requirements.txt"
 fi
 # The test's archive is tiny.
-echo 'spark.sql.shuffle.partitions 2' >"$environment/spark-defaults.conf"
+cat >"$environment/spark-defaults.conf" <<END
+spark.sql.shuffle.partitions 2
+spark.sql.adaptive.enabled false
+spark.sql.codegen.wholeStage false
+spark.sql.constraintPropagation.enabled false
+spark.ui.enabled false
+END
 export SPARK_CONF_DIR=$environment
 PATH=$environment/bin:$PATH SUANPAN_TEST_SPARK=1 exec scripts/swift.sh test Oversight --filter sparkFindsTheSameAlerts

@@ -14,13 +14,13 @@ struct GoldenBytesTests {
     }
 
     @Test("an entry with every section of a clearing shard")
-    func entry() { expect(EntryFormatTests.full(), 0x6598_58E0) }
+    func entry() { expect(EntryFormatTests.full(), 0x2E9D_8D3B) }
 
     @Test("the state of a clearing shard")
     func shard() {
         var world = RandomWorld(seed: 11)
         for _ in 0..<400 { world.step() }
-        expect(world.driver.ledger.encodeState(), 0x2454_BDCF)
+        expect(world.driver.ledger.encodeState(), 0x8C5A_54FC)
     }
 
     @Test("the state of the directory, and a page of it")
@@ -38,7 +38,7 @@ struct GoldenBytesTests {
         #expect(replies.allSatisfy { $0.failures.isEmpty })
         let reply = driver.apply(.schedule(seconds: 7_200))
         #expect(reply?.result == .done)
-        expect(driver.ledger.encodeState(), 0xAB90_0896)
+        expect(driver.ledger.encodeState(), 0x8C25_78EC)
         let page = try #require(driver.ledger.update(after: .zero, maxBytes: 1_000))
         var writer = WireWriter()
         page.encode(into: &writer)

@@ -11,7 +11,7 @@ import Testing
 @Suite struct DirectoryTests {
     @Test func namesReadBackAsTheyAreWritten() {
         let names: [FileName] = [
-            .identity, .identityTemporary, .map, .mapTemporary, .segment(42), .spareSegment,
+            .identity, .identityTemporary, .map, .mapTemporary, .epoch, .segment(42), .spareSegment,
             .checkpoint(ShardID(7), LogIndex(99)),
             .checkpointTemporary(ShardID(256)), .snapshotIncoming(ShardID(3), LogIndex(12)),
         ]
@@ -59,7 +59,7 @@ import Testing
         harness.reopen()
         harness.settle()
         #expect(harness.events.refusal == .unsupportedVersion(2, file: .identity))
-        #expect("\(harness.events.refusal!)".contains("identity has format version 2, this program reads 12"))
+        #expect("\(harness.events.refusal!)".contains("identity has format version 2, this program reads 13"))
     }
 
     @Test func theSegmentsSpeakWhereTheIdentityIsLost() throws {

@@ -6,6 +6,7 @@ import SuanpanEngine
 import SuanpanGateway
 import SuanpanMeters
 import SuanpanNode
+import SuanpanOversight
 import SuanpanText
 import Testing
 import Yams
@@ -27,11 +28,13 @@ struct MonitoringTests {
     }
 
     @Test func queriesUseOnlyMetricsThatNodesExport() {
-        let metrics = Set((Metric.all + Metric.gateway + Metric.cardLink + Metric.backup).flatMap(\.samples))
-            .union(Self.alerts.matches(of: /record: (\S+)/).map { String($0.1) })
+        let metrics = Set(
+            (Metric.all + Metric.gateway + Metric.cardLink + Metric.backup + Metric.export).flatMap(\.samples)
+        )
+        .union(Self.alerts.matches(of: /record: (\S+)/).map { String($0.1) })
         // Prometheus adds the last four: see ClusterTopology.metricTargets.
         let labels = Set(
-            (Metric.all + Metric.gateway + Metric.cardLink + Metric.backup).flatMap(\.labels) + [
+            (Metric.all + Metric.gateway + Metric.cardLink + Metric.backup + Metric.export).flatMap(\.labels) + [
                 "cluster", "node", "gateway", "alertname",
             ])
         for file in [Self.alerts, Self.dashboard] {

@@ -6,6 +6,7 @@ import SuanpanEngine
 import SuanpanGateway
 import SuanpanMeters
 import SuanpanNode
+import SuanpanOversight
 import SuanpanText
 import Testing
 import Yams
@@ -35,7 +36,7 @@ struct ReferenceTests {
             let time = rule.for == "0s" ? "" : ", for \(rule.for)"
             return "- \(link) (\(rule.labels["severity", default: ""])): \(meaning)\(time)"
         }
-        let metrics = (Metric.all + Metric.gateway + Metric.cardLink + Metric.backup).map { metric in
+        let metrics = (Metric.all + Metric.gateway + Metric.cardLink + Metric.backup + Metric.export).map { metric in
             let labels = metric.kind == .histogram ? [] : metric.labels
             let name = metric.name + (labels.isEmpty ? "" : "{\(labels.joined(separator: ","))}")
             return "- `\(name)`\(metric.kind == .histogram ? " (histogram)" : ""): \(metric.help)"

@@ -35,7 +35,9 @@ struct ProfileTests {
         let written = DirectoryFile.csv(participants, profiles: profiles)
         #expect(try DirectoryFile(text: written, file: "p.csv").changes == records)
         // A combining mark forms one Character with the quote before it.
-        let odd = ParticipantProfile(participant: ParticipantID(1), name: "\u{301} \"\u{301}")
+        let odd = ParticipantProfile(
+            participant: ParticipantID(1), name: "\u{301} \"\u{301}", codePrefix: "33",
+            repairURL: "https://a.example/?b,c")
         let file = try DirectoryFile(text: DirectoryFile.csv([participants[0]], profiles: [odd]), file: "p.csv")
         #expect(file.changes.last == .profile(odd))
     }
@@ -74,7 +76,7 @@ struct ProfileTests {
         ("3,bank,CNY,0.00,Other,ICBKCNBJXXX,,", ["ICBKCNBJXXX in CNY belongs to participant 1"]),
         ("3,bank,USD,0.00,Other,ICBKCNBJ,USABA,021000021", ["USABA:021000021 in USD belongs to participant 2"]),
         ("3,bank,CNY,0.00,A,AAAACNB0,,\n4,bank,CNY,0.00,B,AAAACNB0,,", ["AAAACNB0XXX in CNY belongs to participant 3"]),
-        ("3,bank,CNY,0.00,,AAAACNB0,,", ["a participant with a BIC or member id needs a name"]),
+        ("3,bank,CNY,0.00,,AAAACNB0,,", ["a participant with a BIC or another field of a profile needs a name"]),
         ("1,bank,CNY,0.00,Renamed,ICBKCNBJ,,", []),
     ])
     func identifiersHaveOneOwnerInACurrency(rows: String, reasons: [String]) throws {

@@ -50,15 +50,9 @@ struct WorkspaceTests {
         #expect(state.founding == .pending && FileStore.names(file.data) == [])
         // A second one in the same place is refused.
         await #expect(throws: Failure.self) { try await create() }
-        // A killed command, simulated banks and simulated wallets have left these files.
+        // A killed command and simulated banks have left these files.
         temporary.write("cluster/cluster.json.77.tmp", "{")
         temporary.write("cluster/agreements.csv", "")
-        let payment = TransactionID(
-            debtor: ParticipantID(17), instructing: ParticipantID(1), day: BusinessDay(20_780), sequence: 5)
-        let code = IssuedCode(payment: payment, account: 9_001, acceptBy: 60_000)
-        try workspace.remember("103740922185006364715298", code)
-        #expect(try workspace.issuedCode("103740922185006364715298") == code)
-        #expect(try workspace.issuedCode("103740922185006364715299") == nil)
         try await workspace.purge()
         #expect(!FileManager.default.fileExists(atPath: workspace.root))
     }

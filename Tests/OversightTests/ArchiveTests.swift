@@ -69,10 +69,12 @@ struct ArchiveTests {
         var asked = Self.payment(3)
         asked.requestAuthorisation(timeout: .seconds(3))
         let order = ExchangeOrder(amount: 700, payee: ParticipantID(4), provider: ParticipantID(5))
-        let source = Instruction.sourceLeg(Self.id(4), paying: 90, currency: 978, to: ParticipantID(6), for: order)
+        var source = Instruction.sourceLeg(Self.id(4), paying: 90, currency: 978, to: ParticipantID(6), for: order)
         let signing = Instruction.sign(
             Self.id(5), paying: 0, currency: 156, to: ParticipantID(2), maximumAmount: 800, validUntil: Self.day)
-        let bill = Bill(acquirer: ParticipantID(2), merchant: MerchantID(8), day: Self.day, number: 9)
+        let token = BillToken(bill: .bill(of: ParticipantID(2), day: Self.day, sequence: 9), secret: .max)
+        let terms = BillTerms(merchant: MerchantID(8), account: 7, amount: 700, currency: 156, lifetime: 60)
+        source.bill = token.bill
         let lines = [
             PaymentNotification(plain), PaymentNotification(wrong, .creditorUnknown),
             PaymentNotification(asked.rejecting(.accountBlocked), .accountBlocked),
@@ -82,7 +84,11 @@ struct ArchiveTests {
             PaymentNotification(.refund(10, of: plain, id: Self.id(6, debtor: 2))),
             PaymentNotification(.note(asked.id, resumedBy: plain.id), .noted),
             PaymentNotification(.queryOrVoid(Self.id(7)), .voided),
-            PaymentNotification(.claim(Claim(bill, for: plain.id, hold: 30), id: bill.claimID(0)), .noted),
+            PaymentNotification(.notice(Notice(.recall, to: plain.creditor, about: plain.id), id: Self.id(41)), .noted),
+            PaymentNotification(.notice(Notice(.payerCode, to: plain.creditor), id: Self.id(42), amount: 3), .noted),
+            PaymentNotification(.registration(terms, token), .noted),
+            PaymentNotification(.claim(Claim(for: source, hold: 30), id: token.claimID(0), secret: .max), .noted),
+            PaymentNotification(.claim(.closing, id: token.claimID(1), secret: .max), .noted),
         ]
         try await withArchive(lines) { archive in
             var read: [PaymentNotification] = []
@@ -95,7 +101,7 @@ struct ArchiveTests {
             // No column has the bytes of another field.
             let sql = """
                 SELECT count(*) AS count FROM outcomes WHERE (merchant <> 0 OR reference <> 0 OR purpose <> 0
-                    OR agreement <> 0) AND kind NOT IN ('claim', 'sign')
+                    OR agreement <> 0) AND kind NOT IN ('notice', 'bill', 'claim', 'sign')
                 """
             #expect(try await archive.query(sql, as: [String: Int].self) == [["count": 1]])
         }
@@ -156,6 +162,7 @@ struct ArchiveTests {
             try await Self.writer(folder, writing: [lines[1]], to: 2)
             try await Self.writer(folder, writing: [lines[2]], to: 3)
             try stored.write(to: cursor)
+            #expect(try await Archive(folder: folder, scope: .all).extent().provisional == 1)
             try await Self.writer(folder, writing: Array(lines[1...]), to: 3).check([[]], state: NetworkState())
             let sequences = try await Archive(folder: folder).csv("SELECT sequence FROM outcomes ORDER BY 1")
             #expect(sequences == "sequence\n1\n2\n3\n")

@@ -154,7 +154,7 @@ struct ReportTests {
         let report = try await withArchive(transfers.lines) { try await Report(of: $0, day: Transfers.day.next) }
         #expect(report.gaps.map(\.description) == ["window 2: no complete window has a payment of day 20261124 yet"])
         #expect(report.html(trace: nil).contains("until 2026-11-23T00:00:01.000Z"))
-        #expect(try await withArchive([]) { try await $0.completeUntil() } == nil)
+        #expect(try await withArchive([]) { try await $0.extent().last } == nil)
     }
 
     @Test func namesAGapInEveryForm() async throws {
@@ -171,7 +171,7 @@ struct ReportTests {
         #expect(report.html(trace: trace).ranges(of: "Incomplete: gap in the archive: window 2: ").count == 2)
         var files = report.csvFiles
         #expect(files.removeValue(forKey: "gaps.csv")?.contains("\n2,2,payments/window=2") == true)
-        let rows = (Array(files.values) + trace.notices.values + [trace.holdersCSV]).flatMap {
+        let rows = (Array(files.values) + trace.extracts.values + [trace.suspectsCSV]).flatMap {
             $0.split(separator: "\n")
         }
         #expect(rows.count > 20 && rows.allSatisfy { $0.hasSuffix(",gaps") || $0.hasSuffix(",2") })

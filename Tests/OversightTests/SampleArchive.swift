@@ -50,9 +50,11 @@ func withArchiveFolder<Result>(_ body: (String) async throws -> Result) async th
 
 /// Gives `body` an archive with these outcomes of shards 1 and 2. All windows up to the last one are complete.
 func withArchive<Result>(
-    _ lines: [PaymentNotification], state: NetworkState = NetworkState(), _ body: (Archive) async throws -> Result
+    _ lines: [PaymentNotification], state: NetworkState = NetworkState(), subfolder: String = "",
+    _ body: (Archive) async throws -> Result
 ) async throws -> Result {
-    try await withArchiveFolder { folder in
+    try await withArchiveFolder { parent in
+        let folder = parent + subfolder
         let writer = try await ArchiveWriter(folder: folder, start: .sample(0), duckDB: DuckDB())
         var batch = OutcomeBatch(cursor: .sample(lines.count))
         batch.append(lines)

@@ -13,7 +13,7 @@ struct TidyTests {
     private static let withIO: Set<String> = [
         "Audit/Decoder/DataFile.swift", "Audit/Decoder/JournalFile.swift", "Audit/Decoder/NodeReader.swift",
         "Audit/Decoder/BackupFolder.swift", "Text/JSON.swift", "Text/CSVEncoding.swift", "Codes/Merchant+Fields.swift",
-        "Codes/MerchantCode.swift",
+        "Codes/BillName.swift",
         "Codes/PrintedCode.swift",
     ]
     /// What a sans-IO target may import besides the others.

@@ -88,6 +88,7 @@ struct PaymentLinesTests {
         let money =
             switch payment.kind {
             case .queryOrVoid, .inquiry: ""
+            case .bill: "  bill of \(payment.money)"
             case .claim: "  bill claimed for \(payment.relatedID)"
             case .note: "  resumed by \(payment.relatedID)"
             case .deposit: "  deposit of \(payment.money)"

@@ -110,10 +110,10 @@ struct ClientMessageTests {
                 return nil
             } catch { return error as? WireError }
         }
-        #expect(error(Samples.hello) { $0[0] = 9 } == .invalid(field: "hello versions", value: 9))
+        #expect(error(Samples.hello) { $0[0] = 99 } == .invalid(field: "hello versions", value: 99))
         #expect(error(Samples.hello) { $0[20] = 7 } == .invalid(field: "hello side", value: 7))
         #expect(error(Samples.refusal) { $0[0] = 99 } == .invalid(field: "refusal code", value: 99))
-        #expect(error(Samples.subscribe) { $0[2] = 32 } == .invalid(field: "subscription filter", value: 32))
+        #expect(error(Samples.subscribe) { $0[2] = 64 } == .invalid(field: "subscription filter", value: 64))
         #expect(
             error(Samples.subscribe) { $0[31] = 1 }
                 == .invalid(field: "subscription cursor", value: 1 << 56 | 1_000_000))
@@ -229,7 +229,8 @@ struct RecordMessageTests {
     func fetch() {
         let (record, decision) = (Samples.instruction(0), FetchReply.blank.decision)
         let head = withUnsafeBytes(of: decision) { Array($0) }
-        #expect(ClientMessageTests.body(FetchRequest(record.id)) == record.withBytes { Array($0.prefix(16)) })
+        let id = record.withBytes { Array($0.prefix(16)) }
+        #expect(ClientMessageTests.body(FetchRequest(record.id, secret: 7)) == id + [7, 0, 0, 0, 0, 0, 0, 0])
         #expect(ClientMessageTests.body(FetchReply(decision)) == head + [0, 0, 0, 0])
         let whole = head + [1, 0, 0, 0] + record.withBytes { Array($0) }
         #expect(ClientMessageTests.body(FetchReply(decision, record)) == whole)

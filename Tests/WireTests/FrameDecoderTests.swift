@@ -70,6 +70,6 @@ struct FrameDecoderTests {
             let error = writer.bytes.withUnsafeBytes { decoder.feed($0) { header, _ in types.append(header.type) } }
             #expect(error == nil && types == [type(of: message).frameType])
         }
-        #expect(hello.versionError?.contains("protocol version 8, and the other one version 1") == true)
+        #expect(hello.versionError?.contains("protocol version 9, and the other one version 1") == true)
     }
 }

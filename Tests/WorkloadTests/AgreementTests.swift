@@ -42,33 +42,31 @@ struct AgreementTests {
         #expect(agreement.refusal(of: debit(from: 8)) == .agreementMissing)
         #expect(agreement.refusal(of: debit(day: testDay.next)) == .agreementExpired)
         #expect(self.agreement(maximum: 0, until: .none).refusal(of: debit(501, day: testDay.next)) == nil)
-        let answers: [(Agreement.Status, Outcome)] = [
-            (.suspended, .debitDeclined), (.rescinded, .agreementMissing), (.void, .agreementMissing),
-        ]
-        for (status, reason) in answers {
+        for status in [Agreement.Status.ended, .void] {
             agreement.status = status
-            #expect(agreement.refusal(of: debit()) == reason)
+            #expect(agreement.refusal(of: debit()) == .agreementMissing)
         }
     }
 
-    @Test("banks and commands use the same file at the same time, and the last change counts")
+    @Test("two programs use the same file at the same time, and the last change counts")
     func book() throws {
-        let (bank, command) = (try AgreementBook(path: path), try AgreementBook(path: path))
+        let (bank, other) = (try AgreementBook(path: path), try AgreementBook(path: path))
         let (first, second) = (agreement(3), agreement(4, until: .none))
         #expect(first.number != second.number)
         try bank.add(first)
         try bank.add(second)
-        #expect(try command.all() == [first, second])
-        try bank.end(first.number, isSigned: true)
-        #expect(try command.find(first.number)?.status == .active)
-        try command.change(first, to: .suspended)
-        #expect(try bank.find(first.number)?.status == .suspended)
+        #expect(try other.all() == [first, second])
+        try bank.conclude(first.number, isSigned: true)
+        try other.end(AgreementID(first.number, of: debit(by: 2).id))
+        #expect(try other.find(first.number)?.status == .active)
+        try other.end(AgreementID(first.number, of: first.signing))
+        #expect(try bank.find(first.number)?.status == .ended)
         // The bank receives the request again, for example after a change of nodes.
         try bank.add(first)
-        try bank.end(first.number, isSigned: true)
-        #expect(try command.find(first.number)?.status == .suspended)
-        try bank.end(second.number, isSigned: false)
-        #expect(try command.find(second.number) == nil)
+        try bank.conclude(first.number, isSigned: true)
+        #expect(try other.find(first.number)?.status == .ended)
+        try bank.conclude(second.number, isSigned: false)
+        #expect(try other.find(second.number) == nil)
         #expect(try AgreementBook(path: path).all().map(\.number) == [first.number])
     }
 

@@ -44,9 +44,10 @@ struct PlanterTests {
             #expect(lines[0] == ["attempt", "pattern", "participant", "account", "payment"])
             for rows in Dictionary(grouping: lines.dropFirst(), by: \.[0]).values {
                 let suspects = rows.map {
-                    Account(participant: ParticipantID(UInt32($0[2])!), token: UInt64(bitPattern: Int64($0[3])!))
+                    Account(participant: ParticipantID(UInt32($0[2])!), token: UInt64($0[3].dropFirst(2), radix: 16)!)
                 }
-                attempts.append((rows[0][1], suspects, rows[0][4]))
+                var seen: Set<Account> = []
+                attempts.append((rows[0][1], suspects.filter { seen.insert($0).inserted }, rows[0][4]))
             }
         }
 
@@ -74,6 +75,8 @@ struct PlanterTests {
     func patterns(seed: UInt64) throws {
         let run = try Run(seed: seed) { _, number in number % 10 == 0 ? .accountInsufficientFunds : .accepted }
         #expect(run.key.complete == 35 && run.attempts.count == 35)
+        let listed = run.key.csv.split(whereSeparator: \.isNewline).dropFirst().map { $0.split(separator: ",")[4] }
+        #expect(Set(listed.map(String.init)) == Set(run.accepted.map { "\($0.payment.id)" }))
         #expect(Dictionary(grouping: run.attempts, by: \.pattern).values.map(\.count) == [5, 5, 5, 5, 5, 5, 5])
         for (pattern, suspects, id) in run.attempts {
             let named = try #require(run.accepted.first { "\($0.payment.id)" == id }).payment

@@ -84,6 +84,45 @@ services:
         target: /cluster/backup
     networks:
       nodes: {ipv4_address: "<%network.backup%>"}
+  # It starts only with '--profile export'. First make the folder 'oversight' of the workspace.
+  export:
+    profiles: [export]
+    image: "suanpan:<%version%>"
+    hostname: export
+    user: "<%user%>:<%group%>"
+    command:
+      - sh
+      - -ec
+      - |
+        suanpan cluster connect --dir /tmp/workspace --certificates /cluster/certificates <%seeds%>
+        exec suanpan oversight export --dir /tmp/workspace --archive /cluster/oversight --admin 0.0.0.0:7390
+    restart: unless-stopped
+    read_only: true
+    tmpfs: [/tmp]
+    cap_drop: [ALL]
+    security_opt: ["no-new-privileges:true"]
+    volumes:
+      - type: bind
+        source: "<%source%>/certificates/ca.pem"
+        target: /cluster/certificates/ca.pem
+        read_only: true
+      - type: bind
+        source: "<%source%>/certificates/revoked.pem"
+        target: /cluster/certificates/revoked.pem
+        read_only: true
+      - type: bind
+        source: "<%source%>/certificates/regulator.pem"
+        target: /cluster/certificates/regulator.pem
+        read_only: true
+      - type: bind
+        source: "<%source%>/certificates/regulator.key"
+        target: /cluster/certificates/regulator.key
+        read_only: true
+      - type: bind
+        source: "<%source%>/oversight"
+        target: /cluster/oversight
+    networks:
+      nodes: {ipv4_address: "<%network.export%>"}
 networks:
   nodes:
     ipam:

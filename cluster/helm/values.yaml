@@ -66,6 +66,15 @@ backup:
     requests: {cpu: 50m, memory: 256Mi}
   nodeSelector: {}
 
+# The regulator's exporter (docs/operating/deployment.md). Its values mean the same as those of the backup.
+export:
+  enabled: false
+  claim: ""
+  storage: 200Gi
+  resources:
+    requests: {cpu: 50m, memory: 512Mi}
+  nodeSelector: {}
+
 # The pod with the workspace and the console.
 operator:
   storage: 1Gi

@@ -431,6 +431,17 @@ groups:
           summary: "The cluster has no current backup that can be restored."
           remedy: "Start one, or read the output of its process. Its place is in: suanpan cluster status<%dir%>"
           runbook: "docs/operating/disasters.md#run-a-backup"
+      # an exporter is over a minute or 64 windows behind, has a new gap, or has stopped within the last day
+      - alert: SuanpanExportBehind
+        expr: "suanpan_export_lag_seconds > 60 or suanpan_export_unchecked_windows > 64
+          or (max_over_time(suanpan_export_lag_seconds[1d]) unless on (cluster) suanpan_export_lag_seconds)
+          or delta(suanpan_export_gaps[1h]) > 0"
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The regulator's exporter is behind, does not run, or has left a gap. Rules miss payments."
+          remedy: "Read why in the output of its process, or start it again."
+          runbook: "docs/operating/deployment.md#the-exporter"
       # a gateway's certificate expires within 30 days
       - alert: SuanpanGatewayCertificateExpiring
         expr: "suanpan_gateway_certificate_expiry_seconds < 30 * 86400"

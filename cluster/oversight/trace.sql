@@ -10,6 +10,10 @@ departures AS (
     SELECT p.*, coalesce(steps.traced, 0) - p.amount AS change
     FROM payments p SEMI JOIN arrivals USING (debtor, debtor_account) LEFT JOIN steps ON steps.id = p.id
     WHERE p.time BETWEEN (SELECT min(time) FROM arrivals) AND (SELECT deadline FROM limits)
+      -- What a merchant pays to its suppliers is its own money. Only a refund takes the stolen money out again.
+      AND ((SELECT suspects_merchants FROM limits)
+           OR NOT EXISTS (FROM merchant_accounts m WHERE m.participant = p.debtor AND m.account = p.debtor_account)
+           OR (p.kind = 'refund' AND p.related_id IN (SELECT id FROM steps)))
 ),
 balances AS (
     SELECT *, sum(change) OVER earlier AS balance FROM (FROM arrivals UNION ALL BY NAME FROM departures)

@@ -26,7 +26,7 @@ while True:
     [cursor] = books.execute("SELECT next FROM cursor").fetchone()
     page = call("GET", "events", params={"after": cursor, "wait": 30})
     with books:  # The entries and the cursor are one transaction. An event may still come twice.
-        for kind, payment in [(event["type"], event["payment"]) for event in page["events"]]:
+        for kind, payment in [(event["type"], event.get("payment")) for event in page["events"]]:
             if kind == "authorisationRequest":  # An approval books nothing: the event `credit` follows.
                 reason = ("debitDeclined" if payment["authorisedBy"] == "debtor" else
                           None if payment["creditor"].get("account") in ACCOUNTS else "creditorAccountUnknown")
@@ -42,6 +42,6 @@ while True:
                     payment["id"], kind, account if account in ACCOUNTS else "suspense", int(payment["amount"])))
                 if entry.rowcount and kind == "credit":
                     with open(journal, "a") as file: file.write(json.dumps({"booking": payment["ledgerId"]}) + "\n")
-            elif kind == "lost":  # After a disaster. If it is sent again, it comes as a new event.
+            elif kind == "lost" and payment:  # After a disaster. If it is sent again, it comes as a new event.
                 books.execute("DELETE FROM entries WHERE ledgerId = ?", [payment["ledgerId"]])
         books.execute("UPDATE cursor SET next = ?", [page["next"]])

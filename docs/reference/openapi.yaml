@@ -104,6 +104,62 @@ paths:
         "429": {$ref: "#/components/responses/Later"}
         "503": {$ref: "#/components/responses/Later"}
 
+  /v1/recalls/{id}:
+    put:
+      operationId: recall
+      summary: Ask the payee to refund a payment
+      description: |
+        Only the debtor or the instructing participant of the original asks. The new id has the sender twice, and a
+        reference that none of its payments has on that day. The payee answers with a refund or a refusal.
+      parameters:
+        - $ref: "#/components/parameters/id"
+        - $ref: "#/components/parameters/wait"
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/RecallOrder"}
+      responses:
+        "200": {$ref: "#/components/responses/Notice"}
+        "202": {$ref: "#/components/responses/Notice"}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        "410": {$ref: "#/components/responses/Expired"}
+        "413": {$ref: "#/components/responses/Refused"}
+        "422": {$ref: "#/components/responses/Refused"}
+        "429": {$ref: "#/components/responses/Later"}
+        "503": {$ref: "#/components/responses/Later"}
+
+  /v1/refusals/{id}:
+    put:
+      operationId: refuse
+      summary: Refuse a recall or a payer's code
+      description: |
+        Only the recipient of the request refuses. The new id has it twice, and a reference that none of its payments
+        has on that day. A refusal moves no money, and does not prevent a later refund or payment.
+      parameters:
+        - $ref: "#/components/parameters/id"
+        - $ref: "#/components/parameters/wait"
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/RefusalOrder"}
+      responses:
+        "200": {$ref: "#/components/responses/Notice"}
+        "202": {$ref: "#/components/responses/Notice"}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        "410": {$ref: "#/components/responses/Expired"}
+        "413": {$ref: "#/components/responses/Refused"}
+        "422": {$ref: "#/components/responses/Refused"}
+        "429": {$ref: "#/components/responses/Later"}
+        "503": {$ref: "#/components/responses/Later"}
+
   /v1/refunds/{id}:
     put:
       operationId: refund
@@ -123,6 +179,70 @@ paths:
       responses:
         "200": {$ref: "#/components/responses/Final"}
         "202": {$ref: "#/components/responses/NotFinal"}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        "410": {$ref: "#/components/responses/Expired"}
+        "413": {$ref: "#/components/responses/Refused"}
+        "422": {$ref: "#/components/responses/Refused"}
+        "429": {$ref: "#/components/responses/Later"}
+        "503": {$ref: "#/components/responses/Later"}
+
+  /v1/agreements:
+    get:
+      operationId: getAgreements
+      summary: List the agreements in which you are the bank or the institution
+      description: They never expire from this list. A page has up to 100, by bank, institution and number.
+      parameters:
+        - name: participant
+          in: query
+          description: Needed if your certificate names several.
+          schema: {$ref: "#/components/schemas/Participant"}
+        - name: after
+          in: query
+          description: The `next` of the page before.
+          schema: {$ref: "#/components/schemas/AgreementId"}
+      responses:
+        "200":
+          description: A page. The last one has no `next`.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [agreements]
+                properties:
+                  agreements: {type: array, items: {$ref: "#/components/schemas/Agreement"}}
+                  next: {$ref: "#/components/schemas/AgreementId"}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "429": {$ref: "#/components/responses/Later"}
+        "503": {$ref: "#/components/responses/Later"}
+
+  /v1/agreement-ends/{id}:
+    put:
+      operationId: endAgreement
+      summary: End an agreement for ever, as its bank or its institution
+      description: |
+        The id is that of a new notice: it names you twice, and today. The other side gets the event `agreementEnd`.
+        Once the status is `sent`, new debits under the agreement get 409 `agreementEnded`. A retry gets its outcome.
+      parameters:
+        - $ref: "#/components/parameters/id"
+        - $ref: "#/components/parameters/wait"
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [ends]
+              properties:
+                ends: {$ref: "#/components/schemas/AgreementId"}
+                text: {$ref: "#/components/schemas/Text"}
+      responses:
+        "200": {$ref: "#/components/responses/Notice"}
+        "202": {$ref: "#/components/responses/Notice"}
         "400": {$ref: "#/components/responses/Refused"}
         "403": {$ref: "#/components/responses/Forbidden"}
         "404": {$ref: "#/components/responses/NotFound"}
@@ -332,7 +452,7 @@ paths:
   /v1/iso20022:
     post:
       operationId: sendISO20022
-      summary: Send a pacs.008, pacs.002, pacs.004 or pacs.028
+      summary: Send a pacs.008, pacs.002, pacs.004, pacs.028, camt.056 or camt.029
       description: See docs/reference/iso20022.md. A message has at most 4 MiB and 1,000 transactions.
       parameters:
         - $ref: "#/components/parameters/wait"
@@ -343,7 +463,7 @@ paths:
             schema: {type: string, format: binary}
       responses:
         "200":
-          description: A pacs.002 in which each transaction is ACSP or RJCT.
+          description: A pacs.002 in which each transaction is ACSP, RCVD or RJCT.
           content: *xml
         "202":
           description: A pacs.002 in which some transaction is PDNG.
@@ -414,6 +534,47 @@ paths:
         "429": {$ref: "#/components/responses/Later"}
         "503": {$ref: "#/components/responses/Later"}
 
+  /v1/merchants/{merchant}:
+    put:
+      operationId: putMerchant
+      summary: Add or replace a merchant, as its acquirer
+      description: >-
+        A new merchant has your participant's number × 1,000,000 + 1 to 1,000. You get 403 for another number, for
+        another acquirer's merchant, and for one that the operator has suspended. You may make 20 changes a second.
+      parameters:
+        - {name: merchant, in: path, required: true, schema: {$ref: "#/components/schemas/Number"}}
+        - name: participant
+          in: query
+          description: The acquirer, if your certificate names several.
+          schema: {$ref: "#/components/schemas/Participant"}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/MerchantOrder"}
+            example: {account: "0012345678", category: "5814", name: West Lake Tea House, city: Hangzhou}
+      responses:
+        "200": {$ref: "#/components/responses/Merchant"}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "413": {$ref: "#/components/responses/Refused"}
+        "422": {$ref: "#/components/responses/Refused"}
+        "429": {$ref: "#/components/responses/Later"}
+        "503": {$ref: "#/components/responses/Later"}
+    get:
+      operationId: getMerchant
+      summary: Any merchant of the directory
+      parameters:
+        - {name: merchant, in: path, required: true, schema: {$ref: "#/components/schemas/Number"}}
+      responses:
+        "200": {$ref: "#/components/responses/Merchant"}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "429": {$ref: "#/components/responses/Later"}
+        "503": {$ref: "#/components/responses/Later"}
+
   /v1/participants:
     get:
       operationId: listParticipants
@@ -439,10 +600,165 @@ paths:
         "429": {$ref: "#/components/responses/Later"}
         "503": {$ref: "#/components/responses/Later"}
 
+  /v1/bills/{id}:
+    parameters:
+      - $ref: "#/components/parameters/bill"
+    put:
+      operationId: registerBill
+      summary: Register a bill of one of your merchants
+      description: The same request gives the same code again. Other terms under the same id get 409 `idConflict`.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [merchant, amount, currency]
+              properties:
+                merchant: {$ref: "#/components/schemas/Number"}
+                amount: {$ref: "#/components/schemas/Amount"}
+                currency: {$ref: "#/components/schemas/Currency"}
+                expiresIn:
+                  type: integer
+                  description: Seconds from the first registration. No bill outlasts its business day.
+                  minimum: 1
+                  maximum: 86400
+                  default: 900
+      responses:
+        "200": {$ref: "#/components/responses/Bill"}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        "410": {$ref: "#/components/responses/Expired"}
+        "413": {$ref: "#/components/responses/Refused"}
+        "422": {$ref: "#/components/responses/Refused"}
+        "429": {$ref: "#/components/responses/Later"}
+        "503": {$ref: "#/components/responses/Later"}
+    get:
+      operationId: getBill
+      summary: Look up one of your bills, or wait until it is paid or closed
+      parameters:
+        - name: wait
+          in: query
+          description: How many seconds to wait for a final status.
+          schema: {type: integer, minimum: 0, maximum: 60, default: 0}
+      responses:
+        "200": {$ref: "#/components/responses/Bill"}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "410": {$ref: "#/components/responses/Expired"}
+        "422": {$ref: "#/components/responses/Refused"}
+        "429": {$ref: "#/components/responses/Later"}
+        "503": {$ref: "#/components/responses/Later"}
+
+  /v1/bills/{id}/code.svg:
+    parameters:
+      - $ref: "#/components/parameters/bill"
+    get:
+      operationId: getBillPicture
+      summary: The QR code of one of your bills, as a picture
+      responses:
+        "200": {description: The picture., content: {image/svg+xml: {}}}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "410": {$ref: "#/components/responses/Expired"}
+        "422": {$ref: "#/components/responses/Refused"}
+        "429": {$ref: "#/components/responses/Later"}
+        "503": {$ref: "#/components/responses/Later"}
+
+  /v1/bills/{id}/payer-code:
+    parameters:
+      - $ref: "#/components/parameters/bill"
+    put:
+      operationId: sendPayerCode
+      summary: Ask the wallet behind a scanned payer's code to pay a bill
+      description: |
+        The wallet gets the event `payerCode`, unless the bill is final. Then wait for the bill, and close it.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [payerCode]
+              properties:
+                payerCode: {$ref: "#/components/schemas/PayerCode"}
+      responses:
+        "200": {$ref: "#/components/responses/Bill"}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        "410": {$ref: "#/components/responses/Expired"}
+        "413": {$ref: "#/components/responses/Refused"}
+        "422": {$ref: "#/components/responses/Refused"}
+        "429": {$ref: "#/components/responses/Later"}
+        "503": {$ref: "#/components/responses/Later"}
+
+  /v1/bills/{id}/closure:
+    parameters:
+      - $ref: "#/components/parameters/bill"
+    put:
+      operationId: closeBill
+      summary: Close one of your bills, unless it is paid
+      description: |
+        With 200, the status is `closed` **or `paid`**. With 202, a payment may still be accepted, and nothing is
+        closed: send the request again.
+      parameters:
+        - $ref: "#/components/parameters/wait"
+      responses:
+        "200": {$ref: "#/components/responses/Bill"}
+        "202": {$ref: "#/components/responses/Bill"}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "410": {$ref: "#/components/responses/Expired"}
+        "429": {$ref: "#/components/responses/Later"}
+        "503": {$ref: "#/components/responses/Later"}
+
+  /v1/merchants/{merchant}/code:
+    parameters:
+      - {name: merchant, in: path, required: true, schema: {$ref: "#/components/schemas/Number"}}
+    get:
+      operationId: getStaticCode
+      summary: The static QR code of one of your merchants
+      responses:
+        "200":
+          description: The code is for many purchases, and pays no bill.
+          content:
+            application/json:
+              schema: {type: object, required: [code], properties: {code: {type: string}}}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "422": {$ref: "#/components/responses/Refused"}
+        "429": {$ref: "#/components/responses/Later"}
+        "503": {$ref: "#/components/responses/Later"}
+
+  /v1/merchants/{merchant}/code.svg:
+    parameters:
+      - {name: merchant, in: path, required: true, schema: {$ref: "#/components/schemas/Number"}}
+    get:
+      operationId: getStaticPicture
+      summary: The static QR code of one of your merchants, as a picture
+      responses:
+        "200": {description: The picture., content: {image/svg+xml: {}}}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "422": {$ref: "#/components/responses/Refused"}
+        "429": {$ref: "#/components/responses/Later"}
+        "503": {$ref: "#/components/responses/Later"}
+
   /v1/codes/read:
     post:
       operationId: readCode
-      summary: The merchant behind a QR code
+      summary: The merchant or the wallet behind a QR code
       description: Show the payer this name. Anybody can print a code with another one.
       requestBody:
         required: true
@@ -456,13 +772,13 @@ paths:
                 code: {type: string}
       responses:
         "200":
-          description: What the directory says, and what the code asks for.
+          description: What the directory and the registered bill say. A payer's code has only `wallet`.
           content:
             application/json:
               schema:
                 type: object
-                required: [merchant, name, city, acquirer, currency]
                 properties:
+                  wallet: {$ref: "#/components/schemas/Participant"}
                   merchant: {$ref: "#/components/schemas/Number"}
                   name: {type: string}
                   city: {type: string}
@@ -470,9 +786,10 @@ paths:
                   currency: {$ref: "#/components/schemas/Currency"}
                   amount: {$ref: "#/components/schemas/Amount"}
                   bill: {type: string}
-                  day: {$ref: "#/components/schemas/Day", description: The code expires when this business day closes.}
+                  expires: {type: string, format: date-time, description: Of the bill.}
         "400": {$ref: "#/components/responses/Refused"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "410": {$ref: "#/components/responses/Expired"}
         "413": {$ref: "#/components/responses/Refused"}
         "422": {$ref: "#/components/responses/Refused"}
         "429": {$ref: "#/components/responses/Later"}
@@ -507,6 +824,7 @@ paths:
               schema: {$ref: "#/components/schemas/Quote"}
         "400": {$ref: "#/components/responses/Refused"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "410": {$ref: "#/components/responses/Expired"}
         "413": {$ref: "#/components/responses/Refused"}
         "422": {$ref: "#/components/responses/Refused"}
         "429": {$ref: "#/components/responses/Later"}
@@ -519,8 +837,8 @@ paths:
       operationId: payExchange
       summary: Pay a merchant's QR code in another currency
       description: |
-        The reference of the id is a number below 2⁴⁷. A price that is no valid quote gets 422 `priceNotQuoted`. A retry
-        gets its old outcome, also after its quote has expired. Cancel an exchange as a payment with the same id.
+        A price that is no valid quote gets 422 `priceNotQuoted`. A retry gets its old outcome, also after its quote
+        has expired. Cancel an exchange as a payment with the same id.
       parameters:
         - $ref: "#/components/parameters/wait"
       requestBody:
@@ -706,6 +1024,12 @@ components:
       description: A participant's certificate from the cluster's authority. TLS 1.3.
 
   parameters:
+    bill:
+      name: id
+      in: path
+      required: true
+      description: The acquirer twice, the business day, and the bill's name of up to 25 characters.
+      schema: {$ref: "#/components/schemas/Id"}
     id:
       name: id
       in: path
@@ -733,6 +1057,11 @@ components:
       content:
         application/json:
           schema: {$ref: "#/components/schemas/Payment"}
+    Notice:
+      description: The notice. After 202, send the same request again.
+      content:
+        application/json:
+          schema: {$ref: "#/components/schemas/Notice"}
     NotFinal:
       description: The status is `pending` or `unknown`. Send the same request again, or cancel the payment.
       content:
@@ -743,6 +1072,16 @@ components:
       content:
         application/json:
           schema: {$ref: "#/components/schemas/Exchange"}
+    Merchant:
+      description: The merchant as the directory has it.
+      content:
+        application/json:
+          schema: {$ref: "#/components/schemas/Merchant"}
+    Bill:
+      description: The bill. Only `paid` and `closed` are final.
+      content:
+        application/json:
+          schema: {$ref: "#/components/schemas/Bill"}
     Refused:
       description: This request has decided nothing; an earlier one may have. Correct it.
       content: &problem
@@ -759,6 +1098,8 @@ components:
         `idConflict`: another payment has this id, and the body shows it. Look at it before you pay again.
         `referenceCollision`: another reference has the same sequence. Nothing is paid: take another reference.
         `billPaid`: another payment has paid the code's bill. `billClaimed`: one may still do so; try again later.
+        `agreementEnded`: the debit is new, and its agreement has ended. The payer can sign another one.
+        `billClosed`: the bill is closed, or has expired. `codeUsed`: the payer's code has another payment id.
         `originalUnverified`: nobody here keeps the day of the original. Check it, and send `confirmUnverified`.
         `possibleDuplicate`: this refund was sent with another date, and may be paid. Send that one again.
       content: *problem
@@ -844,7 +1185,10 @@ components:
           description: |
             The merchant's QR code that the payer has scanned. A code for one bill is paid once, by whichever wallet.
             Its payment must be accepted within two minutes and `authorisationTimeout`, at most ten minutes in all.
-        merchant: {$ref: "#/components/schemas/Number", description: The merchant that has scanned the payer's code.}
+        payerCode:
+          $ref: "#/components/schemas/PayerCode"
+          description: From the event `payerCode`, together with its `code`. Only one payment id can use it.
+        merchant: {$ref: "#/components/schemas/Number", description: "Paid without a code or a bill, as with a card."}
         text: {$ref: "#/components/schemas/Text"}
         authorisedBy: {$ref: "#/components/schemas/AuthorisedBy"}
         authorisationTimeout: {$ref: "#/components/schemas/AuthorisationTimeout"}
@@ -852,6 +1196,29 @@ components:
         resumes: {$ref: "#/components/schemas/Id", description: A failed payment. Only one payment replaces it.}
       examples:
         - {amount: "5200", currency: CNY, creditor: {participant: 2, account: "0012345678", name: 王小明}}
+
+    AgreementId:
+      type: string
+      description: The payer's bank, the institution, and the number that the bank has assigned.
+      pattern: "^[0-9]{1,10}-[0-9]{1,10}-[0-9]{1,20}$"
+      examples: [104-7-78]
+
+    Agreement:
+      type: object
+      required: [id, agreement, status, signing, currency, bank, institution]
+      properties:
+        id: {$ref: "#/components/schemas/AgreementId"}
+        agreement: {$ref: "#/components/schemas/Number", description: The number that debits name.}
+        status: {type: string, enum: [active, expired, ended]}
+        signing: {$ref: "#/components/schemas/Id", description: The `ledgerId` of the signing.}
+        currency: {$ref: "#/components/schemas/Currency"}
+        bank: {$ref: "#/components/schemas/Participant"}
+        institution: {$ref: "#/components/schemas/Participant"}
+        accountToken: {type: string, description: The token of the payer's account.}
+        maximumAmount: {$ref: "#/components/schemas/Amount"}
+        validUntil: {$ref: "#/components/schemas/Day"}
+        endedOn: {$ref: "#/components/schemas/Day"}
+        endedBy: {$ref: "#/components/schemas/Participant"}
 
     AgreementOrder:
       type: object
@@ -869,6 +1236,62 @@ components:
         authorisationTimeout: {$ref: "#/components/schemas/AuthorisationTimeout"}
         resumes: {$ref: "#/components/schemas/Id"}
 
+    Subject: {type: string, enum: [payerCode, payerCodeRefusal, recall, recallRefusal, agreementEnd]}
+    NoticeReason:
+      type: string
+      description: One with four characters is taken for a code of ISO 20022.
+      minLength: 1
+      maxLength: 35
+      examples: [FRAD, DUPL, AM04]
+
+    Notice:
+      type: object
+      description: The network proves only `from`, `time` and `payment`. All else is what the sender says.
+      additionalProperties: false
+      required: [id, ledgerId, subject, status, from, to, amount, currency]
+      properties:
+        id: {$ref: "#/components/schemas/Id"}
+        ledgerId: {$ref: "#/components/schemas/Id", description: Tell duplicates by it.}
+        subject: {$ref: "#/components/schemas/Subject"}
+        status: {type: string, enum: [sent, rejected, pending, unknown]}
+        outcome: {type: string, examples: [noted, debtorSuspended]}
+        time: {type: string, format: date-time}
+        from: {$ref: "#/components/schemas/Participant"}
+        to: {$ref: "#/components/schemas/Participant"}
+        amount: {$ref: "#/components/schemas/Sum", description: What is requested or refused.}
+        currency: {$ref: "#/components/schemas/Currency"}
+        reason: {$ref: "#/components/schemas/NoticeReason"}
+        text: {$ref: "#/components/schemas/Text"}
+        original: {$ref: "#/components/schemas/Id", description: The payment or signing that it is about.}
+        payment: {$ref: "#/components/schemas/Payment", description: The original of a recall or of its refusal.}
+        unverified: {type: boolean, description: The gateway has not found what is recalled or refused.}
+        answers: {$ref: "#/components/schemas/Id", description: The request that is refused.}
+        caseId: {type: string, description: The case of a camt.056.}
+        payerCode: {type: string}
+        code: {type: string, description: The code of the bill that a payer's code is to pay.}
+        agreement: {$ref: "#/components/schemas/Number"}
+
+    RecallOrder:
+      type: object
+      additionalProperties: false
+      required: [original, amount, currency, reason]
+      properties:
+        original: {$ref: "#/components/schemas/Id"}
+        amount: {$ref: "#/components/schemas/Amount", description: At most that of the original.}
+        currency: {$ref: "#/components/schemas/Currency"}
+        reason: {$ref: "#/components/schemas/NoticeReason"}
+        text: {$ref: "#/components/schemas/Text"}
+        to: {$ref: "#/components/schemas/Participant", description: The payee. Needed after 409 `originalUnverified`.}
+
+    RefusalOrder:
+      type: object
+      additionalProperties: false
+      required: [answers, reason]
+      properties:
+        answers: {$ref: "#/components/schemas/Id", description: The id of the notice.}
+        reason: {$ref: "#/components/schemas/NoticeReason"}
+        text: {$ref: "#/components/schemas/Text"}
+
     RefundOrder:
       type: object
       additionalProperties: false
@@ -884,6 +1307,26 @@ components:
           description: You have found the original in your own books. Such a refund passes no block of an account.
         debtor: {$ref: "#/components/schemas/Party", description: For an unverified refund. Who gives the money back.}
         creditor: {$ref: "#/components/schemas/Party", description: For an unverified refund. Who has paid.}
+
+    PayerCode:
+      type: string
+      description: The wallet's prefix, 21 random digits, and a Luhn check digit.
+      pattern: "^[0-9]{24}$"
+      examples: ["103740922185006364715298"]
+
+    Bill:
+      type: object
+      additionalProperties: false
+      required: [id, status, merchant, amount, currency, expires]
+      properties:
+        id: {$ref: "#/components/schemas/Id"}
+        status: {type: string, enum: [open, pending, paid, closed]}
+        merchant: {$ref: "#/components/schemas/Number"}
+        amount: {$ref: "#/components/schemas/Amount"}
+        currency: {$ref: "#/components/schemas/Currency"}
+        expires: {type: string, format: date-time}
+        code: {type: string, description: "The QR code's text: after a registration, or a look-up of an open bill."}
+        payment: {$ref: "#/components/schemas/Id", description: The `ledgerId` of the credit that has paid the bill.}
 
     Quote:
       type: object
@@ -998,6 +1441,9 @@ components:
         isoReason: {type: string, description: The status reason code of a rejection., examples: [AM23]}
         reasonText: {type: string, description: The authoriser's own words about its decline.}
         guidance: {type: string, description: What the payer can do about a rejection., examples: [fund, wait, none]}
+        repairedBy: {type: string, description: Who must act first., examples: [payer, debtor, operator]}
+        repairUrl: {type: string, description: "The HTTPS page of the payer's bank, if the cause is in the account."}
+        resumableUntil: {type: string, format: date-time, description: Until then a payment can name it in `resumes`.}
         window: {type: integer, description: The settlement window of an accepted payment.}
         time: {type: string, format: date-time, description: When the ledger has decided.}
         kind: {type: string, examples: [payout, gatewayPayment, agreementDebit, refund, sign]}
@@ -1031,6 +1477,12 @@ components:
         resumes: {$ref: "#/components/schemas/Id"}
         merchant: {$ref: "#/components/schemas/Number"}
         bill: {type: string}
+        billMatch:
+          type: string
+          description: |
+            In the creditor's events and look-ups, if the credit names a bill. `paid`: it has paid the bill.
+            `refundDue`: it never will, so refund it. `undecided`: look it up again until it is decided.
+          enum: [paid, refundDue, undecided]
         sourceLeg: {$ref: "#/components/schemas/Id", description: Of a payment from abroad. Its debtor has paid it.}
         agreement: {$ref: "#/components/schemas/Number"}
         maximumAmount: {$ref: "#/components/schemas/Amount"}
@@ -1042,7 +1494,8 @@ components:
 
     Event:
       type: object
-      required: [type, payment]
+      description: It has either a `payment` or a `notice`.
+      required: [type]
       properties:
         type:
           type: string
@@ -1052,17 +1505,19 @@ components:
             `confirmation`: a payment between others, which you have instructed. `agreement`: a signing without money.
             `lost`: after a disaster, the cluster has lost an event that you have got. Reverse what you have booked from
             it, and forget its `ledgerId`. If the payment is sent again, it comes as a new event.
+            The other types are the subjects of notices to you. Book none of them.
           enum: [
             authorisationRequest, reservation, debit, credit, confirmation, agreement, deposit, withdrawal, rejection,
-            lost,
+            lost, payerCode, payerCodeRefusal, recall, recallRefusal, agreementEnd,
           ]
         was:
           type: string
           description: Only with `lost`. The type of the lost event. The payment then has the status `unknown`.
         payment: {$ref: "#/components/schemas/Payment"}
+        notice: {$ref: "#/components/schemas/Notice"}
         iso20022:
           type: object
-          description: XML documents under the names `pacs.008`, `pacs.004`, `pacs.002` and `camt.054`.
+          description: XML documents under their names, such as `pacs.008`, `camt.054` and `camt.056`.
           additionalProperties: {type: string}
 
     Statement:
@@ -1120,8 +1575,49 @@ components:
             amount: {$ref: "#/components/schemas/Amount"}
             currency: {$ref: "#/components/schemas/Currency"}
             merchant: {$ref: "#/components/schemas/Number"}
+        notice:
+          type: object
+          description: Only in the message of a notice, whose recipient is `creditor.participant`.
+          additionalProperties: false
+          required: [subject]
+          properties:
+            subject: {$ref: "#/components/schemas/Subject"}
+            reason: {$ref: "#/components/schemas/NoticeReason"}
+            answers: {$ref: "#/components/schemas/Id"}
+            caseId: {type: string}
+            payerCode: {type: string}
+            code: {type: string}
+            agreement: {$ref: "#/components/schemas/Number"}
         salt: {type: string, description: Something that nodes cannot guess. It protects the accounts.}
         iso20022: {type: string, readOnly: true, description: The sender's transaction in exclusive canonical XML.}
+
+    MerchantOrder:
+      type: object
+      additionalProperties: false
+      required: [account, category, name, city]
+      properties:
+        account: {type: string, description: The directory keeps only its token., minLength: 1, maxLength: 64}
+        category: {type: string, description: ISO 18245., pattern: "^[0-9]{4}$"}
+        name: {type: string, description: Up to 60 bytes in UTF-8., minLength: 1, maxLength: 60}
+        city: {type: string, description: Up to 30 bytes in UTF-8., minLength: 1, maxLength: 30}
+        country: {type: string, description: ISO 3166. Required if your currency implies none., pattern: "^[A-Z]{2}$"}
+        latinName: {type: string, description: For QR codes. By default a transliteration., pattern: "^[ -~]{1,25}$"}
+        latinCity: {type: string, pattern: "^[ -~]{1,15}$"}
+        status: {type: string, description: By default `active`., enum: [active, closed]}
+
+    Merchant:
+      type: object
+      required: [merchant, acquirer, status, category, name, city]
+      properties:
+        merchant: {$ref: "#/components/schemas/Number"}
+        acquirer: {$ref: "#/components/schemas/Participant"}
+        status: {type: string, enum: [active, suspended, closed]}
+        category: {type: string}
+        name: {type: string}
+        city: {type: string}
+        country: {type: string}
+        latinName: {type: string}
+        latinCity: {type: string}
 
     Profile:
       type: object
@@ -1132,6 +1628,8 @@ components:
         bic: {type: string}
         clearingSystem: {type: string}
         memberId: {type: string}
+        codePrefix: {type: string, description: The first two digits of the codes that its payers show.}
+        repairUrl: {type: string, description: Where its customers repair an account.}
         currency: {$ref: "#/components/schemas/Currency", description: Only of your own participants.}
         standIn: {type: boolean, description: Whether the gateway responds to your authorisation requests.}
 

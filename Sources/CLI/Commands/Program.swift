@@ -3,6 +3,7 @@ import Glibc
 import SuanpanBackup
 import SuanpanClearingModel
 import SuanpanClient
+import SuanpanClientCore
 import SuanpanCodes
 import SuanpanCommandSupport
 import SuanpanConfiguration
@@ -99,8 +100,9 @@ package enum Program {
         case let error as ClientError: code = error.isTransient ? .unavailable : .refused
         case is SettlementError: code = .notSettled
         case is DirectoryFile.ImportError, is Schemas.LoadError: code = .invalidFile
+        case is BillRefusal: code = .billRefused
         case is CodeError: code = .invalidQRCode
-        case is BackupError: code = .backup
+        case is BackupError, is VerifiedBackup.Problems: code = .backup
         case is StoreError: code = .file
         case is SocketError: code = .portInUse
         case is TLSError: code = .certificate

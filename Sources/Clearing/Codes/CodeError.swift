@@ -21,13 +21,17 @@ package enum CodeError: Error, Hashable, Sendable, CustomStringConvertible {
     case severalMerchants
     case otherWallets
     case fee
+    /// The code is for one purchase, but its acquirer has no bill with its token.
+    case unregistered
+    /// The code says something else than its registered bill.
+    case differsFromBill
     /// The code cannot be made.
     case noCountry(MerchantID)
 
     // Consumer-presented QR codes. A cashier scans them.
     case wrongLength
     case wrongDigit
-    case unknownWallet(prefix: Int)
+    case unknownWallet(prefix: String)
 
     package var description: String {
         let another = "ask the merchant for another one"
@@ -52,13 +56,15 @@ package enum CodeError: Error, Hashable, Sendable, CustomStringConvertible {
         case .otherWallets:
             "the QR code is for other wallets, not for those of this network: ask the merchant how to pay"
         case .fee: "the QR code adds a tip or a fee, and the wallets of this network cannot pay that: \(another)"
+        case .unregistered: "the QR code is for one purchase, but names no registered bill: \(another)"
+        case .differsFromBill: "the QR code differs from the bill that the merchant has registered: \(warning)"
         case .noCountry(let merchant):
             "a QR code names a country, and the directory has none for merchant \(merchant): import it with the "
                 + "column 'country', as in DE"
         case .wrongLength: "a payer's QR code has \(PayerCode.length) digits: scan it again"
         case .wrongDigit: "a digit of the QR code is wrong: scan it again"
         case .unknownWallet(let prefix):
-            "no wallet of this network has codes that begin with \(prefix.zeroPadded(2)): the payer must use another "
+            "no wallet of this network has codes that begin with \(prefix): the payer must use another "
                 + "wallet"
         }
     }

@@ -1,5 +1,3 @@
-import SuanpanText
-
 /// A consumer-presented QR code: a token that a payer shows at the till, for one purchase. It has 24 digits: whose
 /// wallet it is (2), random digits (21), and a check digit.
 ///
@@ -8,19 +6,20 @@ import SuanpanText
 /// Only the wallet that has issued a code knows whose it is, and pays with no other codes. So nobody can learn an
 /// account from a code, or make a code for the account of somebody else.
 package struct PayerCode: Hashable, Sendable {
-    package let wallet: WalletGroup
     /// All digits.
     package let text: String
+
+    /// The directory knows whose wallets have this prefix.
+    package var prefix: String { String(text.prefix(2)) }
 
     static let length = 24
 
     /// A new code.
     ///
     /// - Parameter random: a cryptographically secure generator.
-    package init(of wallet: WalletGroup, using random: inout some RandomNumberGenerator) {
-        var digits = wallet.prefixes.lowerBound.zeroPadded(2)
+    package init(prefix: String, using random: inout some RandomNumberGenerator) {
+        var digits = prefix
         while digits.utf8.count < Self.length - 1 { digits += "\(Int.random(in: 0...9, using: &random))" }
-        self.wallet = wallet
         text = digits + "\(Self.checkDigit(digits))"
     }
 
@@ -28,11 +27,6 @@ package struct PayerCode: Hashable, Sendable {
     package init(_ text: String) throws(CodeError) {
         guard text.isDigits, text.utf8.count == Self.length else { throw .wrongLength }
         guard "\(Self.checkDigit(text.dropLast()))" == text.suffix(1) else { throw .wrongDigit }
-        let prefix = Int(text.prefix(2)) ?? 0
-        guard let wallet = WalletGroup.all.first(where: { $0.prefixes.contains(prefix) }) else {
-            throw .unknownWallet(prefix: prefix)
-        }
-        self.wallet = wallet
         self.text = text
     }
 

@@ -18,15 +18,13 @@ package struct PrintedCode: Hashable, Sendable {
     package var name: String { local?.value(1) ?? value(59) ?? "-" }
     package var city: String { local?.value(2) ?? value(60) ?? "-" }
     private var local: [CodeField]? { value(64).flatMap { try? CodeField.read($0) } }
-    /// The text without its checksum. It is the same however a scanner has delivered the code.
-    var payload: String { fields.dropLast().map(\.text).joined() }
     /// The globally unique identifiers by which wallets find their templates. Empty = the code is only for cards.
     package var wallets: [String] { templates.compactMap { $0.value(0) } }
     /// Whether the payer owes a tip or a fee besides the amount.
     var hasFee: Bool { fields.contains { (55...57).contains($0.id) } }
     /// The fields for the wallets of this network.
     var ownTemplates: [[CodeField]] {
-        templates.filter { template in WalletGroup.all.contains { $0.name == template.value(0) } }
+        templates.filter { $0.value(0) == MerchantCode.network }
     }
 
     /// Parses a payload, and ignores unknown fields.

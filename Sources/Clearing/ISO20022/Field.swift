@@ -74,6 +74,21 @@ struct Field {
         return day
     }
 
+    /// The date of a date and time as it is written, and the minute that it means; `nil` = it has no time zone.
+    func dateAndTime() throws -> (date: BusinessDay, time: WallTime?) {
+        let form = /(.{10})T([0-9]{2}):([0-9]{2}):[0-9.]+(Z|[+-]([0-9]{2}):([0-9]{2}))?/
+        guard token.count < 64, let parts = token.wholeMatch(of: form) else {
+            throw error(.invalidDate, "give a time as in 2026-11-23T09:30:00+08:00")
+        }
+        let day = try Field(element: XMLElement(element.name, String(parts.1)), path: path).date()
+        guard let zone = parts.4 else { return (day, nil) }
+        func number(_ digits: Substring?) -> Int { digits.flatMap { Int($0) } ?? 0 }
+        let local = Int(day.rawValue) * 1_440 + number(parts.2) * 60 + number(parts.3)
+        let offset = number(parts.5) * 60 + number(parts.6)
+        let minutes = zone.first == "-" ? local + offset : local - offset
+        return (day, WallTime(UInt64(clamping: minutes) * 60_000_000))
+    }
+
     /// The digits of a decimal number before and after its point. XML Schema allows `+5`, `.5` and `5.`.
     private func digits() throws -> (whole: Substring, fraction: Substring) {
         let parts = token.trimmingPrefix("+").split(separator: ".", maxSplits: 1, omittingEmptySubsequences: false)

@@ -7,6 +7,8 @@ package struct InboundMessage: Sendable {
         case returns([PaymentReturn])
         /// The transactions of a pacs.002 or a pacs.028.
         case statuses([StatusEnquiry])
+        /// The transactions of a camt.056 or a camt.029.
+        case recalls([RecallStep])
 
         /// The number of transactions.
         package var count: Int {
@@ -14,6 +16,7 @@ package struct InboundMessage: Sendable {
             case .transfers(let all): all.count
             case .returns(let all): all.count
             case .statuses(let all): all.count
+            case .recalls(let all): all.count
             }
         }
     }
@@ -28,7 +31,8 @@ package struct InboundMessage: Sendable {
     package var hasHeader: Bool { header != nil }
     /// The id that a refusal refers to, if there is one.
     package var id: String? {
-        [body["GrpHdr"]?["MsgId"], header?["BizMsgIdr"]].compactMap { $0?.text }.first { !$0.isEmpty }
+        let ids: [XMLElement?] = [body["GrpHdr"]?["MsgId"], body["Assgnmt"]?["Id"], header?["BizMsgIdr"]]
+        return ids.compactMap { $0?.text }.first { !$0.isEmpty }
     }
 
     /// Finds the message and its header, in any envelope. Some networks leave out `Document`.
@@ -77,15 +81,14 @@ package struct InboundMessage: Sendable {
         try schemas?.validate(XMLElement("Document", [inner]).in(MessageType.namespacePrefix + definition))
 
         let message = Field(element: body, path: body.name)
+        if type == .recall || type == .resolution { return .recalls(try RecallStep.all(in: message, of: type)) }
         let group = try message.required("GrpHdr")
         let id = try group.required("MsgId").text()
         var fields = try message.all(type.transaction)
         // A status may be about a whole message.
         let originals = try message.all(type == .statusReport ? "OrgnlGrpInfAndSts" : "OrgnlGrpInf")
         // Each transaction reads these again, and gets a copy of some of their fields.
-        for shared in [group] + originals where shared.element.weight > 8_192 {
-            throw shared.error(.tooLarge, "this element has at most 8 KiB")
-        }
+        for shared in [group] + originals { try shared.requireSmall() }
         let isAboutGroups = fields.isEmpty && (type == .statusReport || type == .statusRequest)
         if isAboutGroups { fields = originals }
         guard (1...Self.maximumTransactions).contains(fields.count) else {
@@ -151,6 +154,13 @@ package struct InboundMessage: Sendable {
         guard amounts.allSatisfy({ $0.currency == currency }), try total.isSum(of: amounts) else {
             throw total.error(.invalidControlSum, "this is not the sum of the transactions, or not their currency")
         }
+    }
+}
+
+extension Field {
+    /// For an element that each transaction of a message reads again.
+    func requireSmall() throws {
+        if element.weight > 8_192 { throw error(.tooLarge, "this element has at most 8 KiB") }
     }
 }
 

@@ -10,10 +10,14 @@ package enum MessageType: String, Sendable {
     case institutionTransfer = "pacs.009.001.08"
     case statement = "camt.053.001.08"
     case notification = "camt.054.001.08"
+    case recall = "camt.056.001.08"
+    case resolution = "camt.029.001.09"
     case reject = "admi.002.001.01"
 
     /// What banks may send.
-    package static let inbound: [MessageType] = [.creditTransfer, .statusReport, .paymentReturn, .statusRequest]
+    package static let inbound: [MessageType] = [
+        .creditTransfer, .statusReport, .paymentReturn, .statusRequest, .recall, .resolution,
+    ]
     /// The definitions that banks may send. CBPR+ has version 9 of pacs.004, which differs only in fields that Suanpan
     /// does not pass on.
     static let readable = Dictionary(
@@ -39,6 +43,8 @@ package enum MessageType: String, Sendable {
         case .institutionTransfer: "FICdtTrf"
         case .statement: "BkToCstmrStmt"
         case .notification: "BkToCstmrDbtCdtNtfctn"
+        case .recall: "FIToFIPmtCxlReq"
+        case .resolution: "RsltnOfInvstgtn"
         case .reject: rawValue
         }
     }
@@ -47,7 +53,7 @@ package enum MessageType: String, Sendable {
     var transaction: String {
         switch self {
         case .creditTransfer, .institutionTransfer: "CdtTrfTxInf"
-        case .statusReport: "TxInfAndSts"
+        case .statusReport, .resolution: "TxInfAndSts"
         default: "TxInf"
         }
     }

@@ -71,7 +71,7 @@ package struct Customer: Hashable, Sendable {
     package init(name: String?, account: String?, token: UInt64 = 0) {
         self.name = name
         self.account = account
-        if account == nil, token != 0 { accountToken = "0x" + token.zeroPadded(16, radix: 16) }
+        if account == nil, token != 0 { accountToken = token.tokenText }
     }
 
     /// - Parameter role: `Dbtr` or `Cdtr`.

@@ -5,7 +5,11 @@ import SuanpanText
 ///
 /// A bank that reads RJCT gives the money back, or pays again. So RJCT means that nothing is ever paid under this id.
 package struct TransactionStatus: Sendable {
-    package enum Code: String, Sendable { case accepted = "ACSP", rejected = "RJCT", pending = "PDNG" }
+    package enum Code: String, Sendable {
+        case accepted = "ACSP", rejected = "RJCT", pending = "PDNG"
+        /// A recall or its refusal is passed on. This says nothing about money.
+        case received = "RCVD"
+    }
 
     package private(set) var code: Code
     package var identification = Identification()
@@ -28,6 +32,12 @@ package struct TransactionStatus: Sendable {
         if let outcome = decision?.outcome, let iso = outcome.isoReason {
             reason = declineReason ?? Reason(code: iso, isProprietary: outcome.hasProprietaryReason, text: outcome.name)
         }
+    }
+
+    /// What the ledger has decided about a notice. It names no payment, so that no bank books it.
+    package init(ofNotice outcome: Outcome?, isFinal: Bool) {
+        code = outcome == .noted ? .received : isFinal ? .rejected : .pending
+        reason = outcome?.isoReason.map { Reason(code: $0, text: outcome?.name) }
     }
 
     /// What the gateway says by itself. Only ISO's own codes have four characters.

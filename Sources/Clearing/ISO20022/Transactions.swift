@@ -95,7 +95,7 @@ package struct CreditTransfer: Sendable {
     package func canonical() throws -> String { try element.canonical(.creditTransfer, at: path) }
 }
 
-/// What a pacs.002, pacs.004 or pacs.028 says about the payment that it means.
+/// What a pacs.002, pacs.004, pacs.028 or camt.056 says about the payment that it means.
 package struct OriginalReference: Sendable {
     package private(set) var identification: Identification
     /// The definition of the original's message: `pacs.008.001.08`.
@@ -112,10 +112,10 @@ package struct OriginalReference: Sendable {
 
     /// - Parameters:
     ///   - group: what the message says about the original message of all its transactions.
-    ///   - header: the message's own group header.
+    ///   - header: the message's own group header, or the assignment of a camt.056.
     init(_ field: Field, group: Field?, header: Field? = nil) throws {
-        func agent(_ name: String) throws -> Agent? {
-            try (field.optional(name) ?? header?.optional(name)).map(Agent.init)
+        func agent(_ name: String, or party: String) throws -> Agent? {
+            try (field.optional(name) ?? header?.optional(name) ?? header?.optional(party, "Agt")).map(Agent.init)
         }
         func stated(_ name: String) throws -> Field? {
             try field.optional("Orgnl" + name) ?? field.optional("OrgnlTxRef", name)
@@ -135,8 +135,8 @@ package struct OriginalReference: Sendable {
         }
         day = try stated("IntrBkSttlmDt")?.date()
         amount = try stated("IntrBkSttlmAmt")?.amount()
-        sender = try agent("InstgAgt")
-        receiver = try agent("InstdAgt")
+        sender = try agent("InstgAgt", or: "Assgnr")
+        receiver = try agent("InstdAgt", or: "Assgne")
         path = field.path
     }
 }

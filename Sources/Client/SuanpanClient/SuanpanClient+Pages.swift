@@ -155,6 +155,26 @@ extension SuanpanClient {
         return profile.participant == id ? profile : nil
     }
 
+    /// The participant whose payers show codes that begin with these two digits; `nil` if there is none.
+    package func wallet(withPrefix prefix: String) async throws(ClientError) -> ParticipantID? {
+        for case .profile(let one) in try await list(.wallets) where one.codePrefix == prefix { return one.participant }
+        return nil
+    }
+
+    /// A bank's repair address; empty if it has none. Returns `nil` if the directory does not reply within a second,
+    /// because the rejection that is to carry the address matters more.
+    package func repairURL(of bank: ParticipantID) async -> String? {
+        let request = DirectoryListRequest(.profiles, cursor: UInt64(bank.rawValue) &- 1, maximumItems: 1)
+        guard let reply = try? await send(request, within: .seconds(1)) else { return nil }
+        guard case .profile(let profile) = reply.items.first, profile.participant == bank else { return "" }
+        return profile.repairURL
+    }
+
+    /// Adds or changes a merchant as its acquirer. Returns why the directory has refused it; `nil` = it is done.
+    package func change(own merchant: Merchant) async throws(ClientError) -> DirectoryError? {
+        try await send(DirectoryChangeRequest(changes: [.ownMerchant(merchant)])).failures.first?.error
+    }
+
     /// All merchants, in ascending order of their ids.
     package func merchants() async throws(ClientError) -> [Merchant] {
         try await list(.merchants).compactMap { if case .merchant(let one) = $0 { one } else { nil } }

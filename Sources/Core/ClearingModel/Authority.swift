@@ -80,11 +80,9 @@ public struct Authority: Hashable, Sendable {
     }
 
     /// Whether this holder may see a payment's outcome: as debtor, instructing participant, operator or regulator.
-    /// Every wallet must be able to read the claims of a bill.
     @inlinable
     public func maySee(_ id: TransactionID) -> Bool {
         operatorName != nil || regulatorName != nil || mayInstruct(id.instructing) || mayInstruct(id.debtor)
-            || id.isClaim
     }
 
     /// Whether this holder may see the outcome of a record: if it may see the id, or as the creditor.

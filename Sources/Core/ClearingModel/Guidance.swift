@@ -39,6 +39,19 @@ extension Outcome {
     public var canBeResumed: Bool { row.guidance != .none && isKept }
 }
 
+extension Instruction {
+    /// The bank at which the payer can remove the cause of this rejection; `nil` if the cause is elsewhere.
+    public func repairingBank(after outcome: Outcome?) -> ParticipantID? {
+        switch outcome {
+        case .accountInsufficientFunds, .accountLimitExceeded, .accountBlocked, .debtorAccountClosed, .payerNotVerified,
+            .agreementMissing, .agreementExpired, .authorisationRequired:
+            // A decline by the payee's side is about the payee's account.
+            authorisedBy == .creditor ? nil : id.debtor
+        default: nil
+        }
+    }
+}
+
 extension ClearingCalendar {
     /// When a business day closes by the usual hours. Until then, its failed payments can be resumed. An operator can
     /// keep the day open for longer.

@@ -25,7 +25,7 @@ public struct InstructionKinds: OptionSet, Hashable, Sendable {
     /// All payment kinds that this version supports.
     public static let payments = InstructionKinds(
         InstructionKind.allCases.filter(\.isPayment).map { InstructionKinds($0) })
-    /// The payments without a related id, and without fields of their own.
+    /// The payments without fields of their own.
     public static let plain = InstructionKinds(
         InstructionKind.allCases.filter(\.isPlain).map { InstructionKinds($0) })
 }
@@ -60,7 +60,7 @@ public struct Instruction: Hashable, Sendable {
 
     /// The idempotency key. It names the debtor and the instructing participant.
     public var id: TransactionID
-    /// The id of a related payment, such as the original of a refund; `none` in a plain payment.
+    /// The id of a related payment, such as the original of a refund, or of the bill that a payment names.
     @usableFromInline package var relatedID = TransactionID.none
     /// In minor units of ``currency``.
     public var amount: UInt64
@@ -86,7 +86,7 @@ public struct Instruction: Hashable, Sendable {
     public var creditorAccount: UInt64 = 0
     /// The merchant's id in the directory; 0 = none.
     public var merchant: UInt64 = 0
-    /// The sender's own number for the purchase, such as that of a bill.
+    /// The sender's own number for the purchase.
     public var reference: UInt64 = 0
     /// The number of the payer's agreement that allows this debit; 0 = none.
     public var agreement: UInt64 = 0
@@ -205,7 +205,7 @@ extension Instruction {
             return .notSupported
         }
         guard kind.isPlain else { return productError(kind, act) }
-        guard relatedID == .none, !id.isNote else { return .notSupported }
+        guard relatedID == .none || relatedID.isBill, !id.isNote else { return .notSupported }
         if id.debtor == .none || id.instructing == .none { return .malformed }
         return authorisationError(act)
     }

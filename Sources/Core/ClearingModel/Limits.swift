@@ -86,6 +86,10 @@ public enum Limits {
     public static let maximumBlocks = 100_000
     /// Merchants in the directory. All of them are in each checkpoint of the directory, with up to 165 bytes.
     public static let maximumMerchants = 100_000
+    /// The merchants that one acquirer may add itself. Those that the operator adds under other numbers do not count.
+    public static let ownMerchants: UInt64 = 1_000
+    /// How often in a second an acquirer may change a merchant, together with its indirect participants.
+    public static let merchantChanges = 20
     /// Bytes of a merchant's name and of its city, in UTF-8.
     public static let merchantName = 60
     public static let merchantCity = 30
@@ -94,7 +98,9 @@ public enum Limits {
     public static let merchantLatinCity = 15
     /// Unicode scalars of a participant's name.
     public static let profileName = 140
-    /// How many different BICs and member ids one participant may have in its lifetime. The directory keeps them all.
+    /// Bytes of a bank's repair address.
+    public static let repairURL = 200
+    /// How many BICs, member ids and code prefixes a participant may have in its lifetime. The directory keeps all.
     public static let profileIdentifiers = 16
     /// Accounts on one node. Every shard has an account of every participant, so this limits participants × shards of a
     /// node. An account takes about 210 bytes, so all accounts of a node take up to 1.4 GB.

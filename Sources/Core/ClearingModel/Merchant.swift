@@ -7,7 +7,21 @@ public struct MerchantID: Identifier {
 /// Whether a merchant can be paid. Merchants are never deleted.
 public enum MerchantStatus: UInt8, Sendable, CaseIterable {
     case active = 1
+    /// Stopped by the operator. Its acquirer cannot change it.
     case suspended
+    /// Stopped by its acquirer, which may open it again.
+    case closed
+}
+
+extension ParticipantID {
+    /// The numbers under which this acquirer may add merchants itself: from 17000001 on for participant 17.
+    ///
+    /// The range is its quota. It also keeps others from taking the number of a printed QR code, even if the directory
+    /// has lost that merchant in a disaster.
+    public var merchantNumbers: ClosedRange<UInt64> {
+        let base = UInt64(rawValue) * 1_000_000
+        return base + 1...base + Limits.ownMerchants
+    }
 }
 
 /// A payee that is paid by QR code. A merchant is not a participant: its acquirer is credited on its behalf.

@@ -31,7 +31,7 @@ public enum Outcome: UInt8, Sendable, CaseIterable, Comparable {
     /// The payment's business day is over. It never opens again, and nothing was decided under this id.
     case dayClosed = 27
     /// An authorisation response to a payment that is not reserved, or of which the sender is no party. Or an
-    /// inquiry that finds no such payment. It changes nothing.
+    /// inquiry that finds no such payment, or a claim for a payment that its sender may not send. It changes nothing.
     case notReserved = 28
     /// A note about a payment that has no final rejection. It changes nothing.
     case notFailed = 29

@@ -23,9 +23,15 @@ extension Population {
             let location = String(10 + one.id.rawValue / 10_000, radix: 36) + "0"
             let branch = String(String(36 * 36 * 36 + one.id.rawValue % 10_000, radix: 36).dropFirst())
             let bic = "\(name.prefix(4))CN\(location)\(branch)".uppercased()
-            return ParticipantProfile(participant: one.id, name: name, bic: bic, clearingSystem: "", memberID: "")
+            let prefix = one.kind == .paymentInstitution ? Self.codePrefixes[one.id.rawValue] : nil
+            return ParticipantProfile(
+                participant: one.id, name: name, bic: bic, codePrefix: prefix ?? "",
+                repairURL: one.kind == .bank ? "https://bank\(one.id).example/account" : "")
         }
     }
+
+    /// The three largest institutions have wallets.
+    private static let codePrefixes: [UInt32: String] = [1: "10", 2: "25", 3: "62"]
 
     private static let syllables = [
         "Bel Cor Dal Fen Gal Hul Jor Kel Lum Mor Nev Pel Quin Ros Sul Tar Ulm Vel Wen Zor",

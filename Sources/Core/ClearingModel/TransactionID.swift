@@ -35,7 +35,7 @@ public struct TransactionID: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// Whether this is the id of a note. Only notes have the highest bit of the sequence.
+    /// Whether the sequence has its highest bit, as only the ids of notes and bills do.
     @inlinable public var isNote: Bool { dayAndSequence >> 63 == 1 }
     /// Whether a payment may have this id.
     var isOfPayment: Bool { debtor != .none && instructing != .none && !isNote }

@@ -186,7 +186,7 @@ extension Engine {
         }
         switch header.type {
         case .query: try serve(Query.self) { payments.queries.query($0, bytes: bytes, reply, connection) }
-        case .fetch: try serve(FetchRequest.self) { read(.fetch($0.id), of: slots.route($0.id)) }
+        case .fetch: try serve(FetchRequest.self) { read(.fetch($0.id, secret: $0.secret), of: slots.route($0.id)) }
         case .position:
             try serve(PositionRequest.self) { read(.position($0.participant), of: slots.home(of: $0.participant)) }
         case .cluster: try serve(ClusterRequest.self) { _ in describeCluster(to: reply) }
@@ -254,6 +254,7 @@ extension Engine {
             }
             return sender.isSettlementAgent { directory.ledger.participant($0)?.record }
                 || deny(allowing: "an operator or a settlement agent")
+        case .participant(let id): return sender.mayInstruct(id) || deny(allowing: "participant \(id)")
         case .overseers: return sender.isOverseer || deny(allowing: "an operator or a regulator")
         case .overseersAndParticipant(let participant):
             return sender.isOverseer || sender.mayInstruct(participant)

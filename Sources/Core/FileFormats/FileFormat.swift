@@ -13,7 +13,7 @@ public enum FileFormat {
     public static let maximumBatchRecords = 8_192
     /// The version in the headers of all files. It changes with every format in the directory, also with
     /// `EntryHeader.schema`. Write batches have their own version.
-    public static let formatVersion: UInt32 = 12
+    public static let formatVersion: UInt32 = 13
     public static let version: UInt16 = 1
 
     public static let batchMagic: UInt32 = 0x4752_5053  // "SPRG"

@@ -8,6 +8,8 @@ package enum FileName: Hashable, Sendable, CustomStringConvertible {
     /// See `MapFile`.
     case map
     case mapTemporary
+    /// A `MapFile` with any map of the disk's epoch. If `map` is lost, it still says to which history the disk belongs.
+    case epoch
     /// A segment of the log. The first segment has the number 1. The segment with the highest number is the active one.
     case segment(UInt64)
     /// The next segment, prepared in advance. It becomes a `segment` when it is renamed.
@@ -35,6 +37,7 @@ package enum FileName: Hashable, Sendable, CustomStringConvertible {
         case .identityTemporary: "identity.new"
         case .map: "map"
         case .mapTemporary: "map.new"
+        case .epoch: "epoch"
         case .segment(let number): "segment-\(Self.padded(number, 10)).log"
         case .spareSegment: "segment.spare"
         case .checkpoint(let shard, let index):
@@ -59,7 +62,7 @@ package enum FileName: Hashable, Sendable, CustomStringConvertible {
         let shard = ShardID(UInt16(truncatingIfNeeded: numbers[0]))
         let index = LogIndex(numbers[1])
         var names: [FileName] = [
-            .identity, .identityTemporary, .map, .mapTemporary, .segment(numbers[0]), .spareSegment,
+            .identity, .identityTemporary, .map, .mapTemporary, .epoch, .segment(numbers[0]), .spareSegment,
             .checkpoint(shard, index),
             .checkpointTemporary(shard), .snapshotIncoming(shard, index),
         ]

@@ -45,6 +45,14 @@ package final class SmallFiles {
         perform(steps[...], then: then)
     }
 
+    /// Replaces the file `map`. With `beginsEpoch`, the file `epoch` gets the map first.
+    package func store(_ file: MapFile, beginsEpoch: Bool, then: @escaping (DiskError?) -> Void) {
+        guard beginsEpoch else { return replace(.map, through: .mapTemporary, with: file.encoded, then: then) }
+        replace(.epoch, through: .mapTemporary, with: file.encoded) { [unowned self] error in
+            if let error { then(error) } else { store(file, beginsEpoch: false, then: then) }
+        }
+    }
+
     private func perform(_ steps: ArraySlice<DiskOperation.Kind>, then: @escaping (DiskError?) -> Void) {
         guard let step = steps.first else { return then(nil) }
         perform(step) { [unowned self] result in

@@ -18,6 +18,9 @@ public enum DirectoryChange: Hashable, Sendable {
     case block(AccountBlock)
     /// Says whether a gateway stands in for a participant: see `Participant.hasStandIn`.
     case standIn(ParticipantID, Bool)
+    /// Like `merchant`, but sent by its acquirer, alone in a request. The merchant must be the acquirer's and not
+    /// suspended, or new with one of its `merchantNumbers`.
+    case ownMerchant(Merchant)
 }
 
 /// Why the directory refused a change. The directory then refuses the whole request.
@@ -50,13 +53,22 @@ public enum DirectoryError: UInt8, Error, Sendable, CaseIterable {
     case invalidProfile = 15
     /// The participant of a profile or block is not in the directory.
     case unknownParticipant = 16
-    /// Another participant with the same currency has the BIC or the member id, or had it.
+    /// Another participant with the same currency has the BIC or the member id, or had it. Or any other
+    /// participant has or had the code prefix.
     case identifierTaken = 17
     /// See `Limits.profileIdentifiers`.
     case tooManyIdentifiers = 18
     /// The block's token is 0.
     case invalidBlock = 19
     case tooManyBlocks = 20
+    /// The merchant has another acquirer, or it is new and its number is not in `ParticipantID.merchantNumbers`.
+    case notOwnMerchant = 21
+    /// An acquirer has tried to suspend a merchant, or to change a suspended one.
+    case merchantSuspended = 22
+    /// The participant that changes its own merchant may not be paid now.
+    case acquirerSuspended = 23
+    /// See `Limits.merchantChanges`. The request was not logged.
+    case tooManyChanges = 24
 
     /// What is wrong and what to do, as a text for people.
     public var message: String {
@@ -88,12 +100,19 @@ public enum DirectoryError: UInt8, Error, Sendable, CaseIterable {
         case .invalidProfile: "the profile is invalid: " + ProfileError.allCases.map(\.message).joined(separator: "; ")
         case .unknownParticipant: "the participant is not in the directory; add it first"
         case .identifierTaken:
-            "the BIC or member id belongs, or once belonged, to another participant with this currency, and never "
+            "the BIC, member id or code prefix belongs, or once belonged, to another participant, and never "
                 + "moves; correct it, or leave it out"
         case .tooManyIdentifiers:
-            "the participant has had \(Limits.profileIdentifiers) different BICs and member ids; use one of them"
+            "the participant has had \(Limits.profileIdentifiers) BICs, member ids and code prefixes; use one of them"
         case .invalidBlock: "token 0 stands for no account, and cannot be blocked; give the account's token"
         case .tooManyBlocks: "the directory holds \(Limits.maximumBlocks) blocks at most; remove old ones first"
+        case .notOwnMerchant:
+            "this number is not the acquirer's; give a new merchant the acquirer's id × 1000000 + N, with N from 1 to "
+                + "\(Limits.ownMerchants), and ask the operator for more"
+        case .merchantSuspended:
+            "only the operator suspends a merchant, or changes a suspended one; an acquirer gives the status 'closed'"
+        case .acquirerSuspended: "the acquirer is suspended, or not active yet; ask the operator"
+        case .tooManyChanges: "an acquirer changes at most \(Limits.merchantChanges) merchants a second; send it again"
         }
     }
 }
@@ -109,7 +128,12 @@ public struct DirectoryChangeRequest: Request, Hashable {
     public var changes: [DirectoryChange]
     public init(changes: [DirectoryChange]) { self.changes = changes }
 
-    public var senders: Senders { .operators }
+    /// The merchant, if this is an acquirer's request.
+    public var ownMerchant: Merchant? {
+        if changes.count == 1, case .ownMerchant(let merchant) = changes[0] { merchant } else { nil }
+    }
+
+    public var senders: Senders { ownMerchant.map { .participant($0.acquirer) } ?? .operators }
     public func target(_ slots: SlotMap) -> RequestTarget { .leader(.directory) }
 
     /// Splits changes into as few requests as possible, each of which fits into one entry.
@@ -188,6 +212,8 @@ public struct DirectoryListRequest: Request, Hashable {
         case merchants = 3
         case profiles = 4
         case blocks = 5
+        /// The profiles that have a code prefix. They all come in one page, in order of prefix.
+        case wallets = 6
     }
 
     public var subject: Subject
@@ -203,7 +229,7 @@ public struct DirectoryListRequest: Request, Hashable {
     }
 
     /// A wallet shows the names of merchants and participants.
-    public var senders: Senders { subject == .merchants || subject == .profiles ? .anybody : .overseers }
+    public var senders: Senders { [.merchants, .profiles, .wallets].contains(subject) ? .anybody : .overseers }
     public func target(_ slots: SlotMap) -> RequestTarget { .leader(.directory) }
 
     public static let blank = DirectoryListRequest(.participants)

@@ -16,9 +16,11 @@ public struct FeedFilter: OptionSet, Hashable, Sendable {
     /// Every reservation of the participant's funds, whoever authorises it, and how it ended if it was not accepted. As
     /// with authorisations, an end by the sender's `queryOrVoid` is not notified.
     public static let reservations = FeedFilter(rawValue: 16)
+    /// Notices to the participant.
+    public static let notices = FeedFilter(rawValue: 32)
     /// The outcomes of payments.
     public static let results: FeedFilter = [.debits, .credits, .instructed]
-    public static let all: FeedFilter = [.results, .authorisations, .reservations]
+    public static let all: FeedFilter = [.results, .authorisations, .reservations, .notices]
 }
 
 /// Subscribes to a shard's decisions at one of its replicas, from a cursor on. `feed` frames follow.

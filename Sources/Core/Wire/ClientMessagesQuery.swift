@@ -59,13 +59,22 @@ public struct FetchRequest: Request, Hashable {
     public static let frameType = FrameType.fetch
 
     public var id: TransactionID
-    public init(_ id: TransactionID) { self.id = id }
+    /// The secret of a bill's token, with which anybody gets that bill and its claims; 0 = none.
+    public var secret: UInt64
+
+    public init(_ id: TransactionID, secret: UInt64 = 0) {
+        self.id = id
+        self.secret = secret
+    }
 
     public var senders: Senders { .anybody }
     public func target(_ slots: SlotMap) -> RequestTarget { .leader(slots.route(id)) }
 
     public static let blank = FetchRequest(.none)
-    public mutating func fields(_ coder: inout some FieldCoder) throws(WireError) { try coder.field(&id) }
+    public mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
+        try coder.field(&id)
+        try coder.field(&secret)
+    }
 }
 
 public struct FetchReply: ClientMessage, Hashable {

@@ -93,7 +93,7 @@ extension Merchant: WireStruct {
     }
 }
 
-/// A profile has 4 bytes, then name, BIC, clearing system and member id as texts.
+/// A profile has 4 bytes, then name, BIC, clearing system, member id, code prefix and repair address as texts.
 extension ParticipantProfile: WireStruct {
     public static let blank = ParticipantProfile(participant: .none, name: "")
 
@@ -103,6 +103,8 @@ extension ParticipantProfile: WireStruct {
         try coder.field(&bic)
         try coder.field(&clearingSystem)
         try coder.field(&memberID)
+        try coder.field(&codePrefix)
+        try coder.field(&repairURL)
     }
 }
 
@@ -153,8 +155,8 @@ extension ClusterSecret: WireStruct {
     }
 }
 
-/// A tag (1 participant, 2 permission, 3 calendar overrides, 4 merchant, 5 default, 6 profile, 7 block, 8 stand-in),
-/// then the item.
+/// A tag (1 participant, 2 permission, 3 calendar overrides, 4 merchant, 5 default, 6 profile, 7 block, 8 stand-in,
+/// 9 own merchant), then the item.
 extension DirectoryChange: WireValue {
     public func encode(into writer: inout WireWriter) {
         func write(_ tag: UInt8, _ item: some WireValue) {
@@ -175,6 +177,7 @@ extension DirectoryChange: WireValue {
         case .standIn(let participant, let hasStandIn): write(8, participant, hasStandIn)
         case .profile(let profile): write(6, profile)
         case .block(let block): write(7, block)
+        case .ownMerchant(let merchant): write(9, merchant)
         }
     }
 
@@ -192,6 +195,7 @@ extension DirectoryChange: WireValue {
             self = tag == 5 ? .defaulted(participant, flag == 1) : .standIn(participant, flag == 1)
         case 6: self = .profile(try ParticipantProfile(decoding: &reader))
         case 7: self = .block(try AccountBlock(decoding: &reader))
+        case 9: self = .ownMerchant(try Merchant(decoding: &reader))
         default: throw .invalid(field: "directory item", value: UInt64(tag))
         }
     }

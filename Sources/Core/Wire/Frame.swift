@@ -76,7 +76,7 @@ public enum FrameType: UInt8, Sendable, CaseIterable {
 /// request id (64). A reply has the request id of its request.
 public struct FrameHeader: Hashable, Sendable {
     public static let size = 16
-    public static let version: UInt8 = 8
+    public static let version: UInt8 = 9
 
     public var length: Int
     public var type: FrameType

@@ -38,6 +38,7 @@ public enum Senders: Hashable, Sendable {
     case operators
     case backups
     case operatorsAndSettlementAgents
+    case participant(ParticipantID)
     case overseers
     case overseersAndParticipant(ParticipantID)
     /// A participant must be the debtor or the instructing participant of each id.

@@ -9,10 +9,8 @@ package struct Agreement: Hashable, Sendable {
         /// because only the accepted record carries its number.
         case signing
         case active
-        /// The bank refuses all debits until the payer ends the suspension.
-        case suspended
-        /// The bank refuses all debits for ever.
-        case rescinded
+        /// The institution has ended it, so the bank refuses all debits.
+        case ended
         /// The bank has approved, but the signing was not accepted. So there is no agreement.
         case void
     }
@@ -47,8 +45,7 @@ package struct Agreement: Hashable, Sendable {
         else { return .agreementMissing }
         switch status {
         case .signing, .active: break
-        case .suspended: return .debitDeclined
-        case .rescinded, .void: return .agreementMissing
+        case .ended, .void: return .agreementMissing
         }
         if validUntil != .none, debit.id.day > validUntil { return .agreementExpired }
         return maximumAmount != 0 && debit.amount > maximumAmount ? .accountLimitExceeded : nil

@@ -1,10 +1,11 @@
 import Glibc
+import SuanpanClearingModel
 import SuanpanCommandSupport
 import SuanpanWorkload
 
 /// The agreements that the simulated banks of a cluster keep, in a file.
 ///
-/// Each change is a new line, which replaces the earlier lines of the same agreement. So banks and commands can use the
+/// Each change is a new line, which replaces the earlier lines of the same agreement. So several programs can use the
 /// file at the same time, without a lock.
 package final class AgreementBook {
     /// The end of a line that was not written completely, because the disk was full. Nobody reads such a line.
@@ -59,12 +60,18 @@ package final class AgreementBook {
     /// The cluster has decided the signing of an agreement.
     ///
     /// - Parameter isSigned: whether the signing was accepted.
-    package func end(_ number: UInt64, isSigned: Bool) throws(Failure) {
+    package func conclude(_ number: UInt64, isSigned: Bool) throws(Failure) {
         guard let agreement = try find(number), agreement.status == .signing || !isSigned else { return }
         try change(agreement, to: isSigned ? .active : .void)
     }
 
-    package func change(_ agreement: Agreement, to status: Agreement.Status) throws(Failure) {
+    /// Ends an agreement, if a bank keeps it with these parties.
+    package func end(_ id: AgreementID) throws(Failure) {
+        guard let agreement = try find(id.number), AgreementID(id.number, of: agreement.signing) == id else { return }
+        if agreement.status != .ended { try change(agreement, to: .ended) }
+    }
+
+    private func change(_ agreement: Agreement, to status: Agreement.Status) throws(Failure) {
         var changed = agreement
         changed.status = status
         try write(changed)

@@ -44,6 +44,7 @@ struct BankDesk {
             switch lines[position].decision.outcomeCode {
             case Outcome.reserved.rawValue: try response(lines[position], lane: identity * 2, at: milliseconds, seconds)
             case Outcome.accepted.rawValue: result.notified += 1
+            case Outcome.noted.rawValue: if let id = lines[position].payment.endedAgreement { try agreements.end(id) }
             // How an authorisation has ended. The result of the response says that too.
             default: break
             }
@@ -121,7 +122,7 @@ struct BankDesk {
                     result.ended(decision.outcomeCode, isApproval: isApproval)
                     if isApproval, outbox.responses(of: batch)[position].kind == .sign {
                         let number = outbox.responses(of: batch)[position].agreement
-                        try agreements.end(number, isSigned: decision.outcome == .accepted)
+                        try agreements.conclude(number, isSigned: decision.outcome == .accepted)
                     }
                 case let open where open.isOpen:
                     if mayRepeat { outbox.add(outbox.responses(of: batch)[position], lane: lane) }

@@ -51,8 +51,8 @@ final class BankEngine: ClientDriverOwner {
 
     func begin() {
         driver.start()
-        let filter: FeedFilter =
-            configuration.subscribesToBookings ? [.authorisations, .debits, .credits] : .authorisations
+        var filter: FeedFilter = [.authorisations, .notices]
+        if configuration.subscribesToBookings { filter.formUnion([.debits, .credits]) }
         let cursor = FeedCursor(configuration.topology, from: configuration.isFromStart ? .zero : Subscribe.now)
         for identity in configuration.identities.indices {
             driver.subscribe(

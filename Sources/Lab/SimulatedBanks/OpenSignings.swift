@@ -36,7 +36,7 @@ struct OpenSignings {
                 decision.status != .decided || decision.outcome != .reserved
             else { continue }
             // If the cluster does not know the signing any more, the payer can sign again.
-            try book.end(call.token, isSigned: decision.status == .decided && decision.outcome == .accepted)
+            try book.conclude(call.token, isSigned: decision.status == .decided && decision.outcome == .accepted)
             open.removeAll { $0.agreement.number == call.token }
         }
     }

@@ -39,7 +39,7 @@ struct PatternSource {
         switch pattern {
         case .largeValue:
             let payee = account(.suspect, apartFrom: suspect)
-            let parts = number(1...4)
+            let parts = number(2...4)
             let amounts = split(yuan(520_000...3_000_000), into: parts)
             return ([amounts.map { Transfer(payer: suspect, payee: payee, amount: $0) }], [suspect, payee])
         case .structuring:

@@ -15,7 +15,7 @@ package struct Planter: Sendable {
         let pause: UInt64
         var open = 0
         var rejections = 0
-        var firstAccepted: TransactionID?
+        var accepted: [(id: TransactionID, transfer: Transfer)] = []
         var hasFailed = false
 
         var canSend: Bool { !hasFailed && stages.first?.isEmpty == false }
@@ -82,7 +82,7 @@ package struct Planter: Sendable {
         var attempt = attempts[index]
         attempt.open -= 1
         if outcome == .accepted {
-            attempt.firstAccepted = attempt.firstAccepted ?? id
+            attempt.accepted.append((id, transfer))
             if attempt.open == 0, attempt.stages[0].isEmpty { attempt.stages.removeFirst() }
         } else {
             attempt.stages[0].append(transfer)
@@ -96,18 +96,19 @@ package struct Planter: Sendable {
         var csv = CSVWriter(["attempt", "pattern", "participant", "account", "payment"])
         var complete = 0
         for (index, attempt) in attempts.enumerated() where attempt.stages.isEmpty {
-            guard let id = attempt.firstAccepted else { continue }
             complete += 1
             for suspect in attempt.suspects {
-                let token = Int64(bitPattern: suspect.token)
-                csv.append(["\(index + 1)", attempt.pattern.rawValue, "\(suspect.participant)", "\(token)", "\(id)"])
+                let row = ["\(index + 1)", attempt.pattern.rawValue, "\(suspect.participant)", suspect.token.tokenText]
+                for (id, transfer) in attempt.accepted where transfer.payer == suspect || transfer.payee == suspect {
+                    csv.append(row + ["\(id)"])
+                }
             }
         }
         return PlantedKey(csv: csv.text, complete: complete, attempts: attempts.count)
     }
 }
 
-/// The suspects of the complete attempts: those of which every payment was accepted.
+/// The suspects and payments of the complete attempts: those of which every payment was accepted.
 package struct PlantedKey: Hashable, Sendable {
     package var csv: String
     package var complete, attempts: Int

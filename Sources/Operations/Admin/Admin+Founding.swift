@@ -60,7 +60,10 @@ extension Admin {
         changes += Population.merchants.map { .merchant($0) }
         if try state.foreign != nil || workspace.gatewayBanks() != nil {
             let banks = Population.gatewayBanks(beside: state.participants, caps: caps)
-            changes += banks.participants.map { .participant($0) } + banks.profiles.map { .profile($0) }
+            // The first of them has wallets, so that it can pay at the tills of the second.
+            var profiles = banks.profiles
+            profiles[0].codePrefix = "31"
+            changes += banks.participants.map { .participant($0) } + profiles.map { .profile($0) }
             changes += state.foreign?.changes(gatewayBanks: banks.participants.map(\.id), caps: caps) ?? []
             let known = Set((population.participants + banks.participants).map(\.id) + (state.foreign?.ids ?? []))
             let covered = try workspace.gatewayFile().participants.filter { $0.standsIn && known.contains($0.id) }

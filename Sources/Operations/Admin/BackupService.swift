@@ -4,7 +4,6 @@ import SuanpanClient
 import SuanpanCommandSupport
 import SuanpanConfiguration
 import SuanpanFiles
-import SuanpanHTTP
 import SuanpanMeters
 import SuanpanWire
 import SuanpanWorkspace
@@ -41,10 +40,10 @@ package final class BackupService: Sendable {
     }
 
     /// The page `/metrics`.
-    package var metrics: HTTPResponse {
+    package var metrics: MetricsText {
         var page = MetricsText()
         page.add(Self.meters, of: status.withLock { $0 })
-        return HTTPResponse(page.text, type: MetricsText.contentType)
+        return page
     }
 
     /// Runs until it is cancelled.

@@ -18,6 +18,7 @@ package struct PaymentReport: Sendable {
     package var resumedBy: String?
     /// The id as the user has written it, perhaps with a text as its reference.
     package var name: String
+    private var repairURL: String?
 
     /// - Parameters:
     ///   - creditor: `nil` = the caller knows only the id.
@@ -32,6 +33,15 @@ package struct PaymentReport: Sendable {
         self.creditor = creditor
         self.isRepeated = isRepeated
         self.workspace = workspace
+    }
+
+    /// Adds the repair address of the payer's bank, if the cause of the rejection is there.
+    package func addingRepairURL(for payment: Instruction?, from client: SuanpanClient) async -> PaymentReport {
+        var report = self
+        if let bank = payment?.repairingBank(after: outcome), let url = await client.repairURL(of: bank), !url.isEmpty {
+            report.repairURL = url
+        }
+        return report
     }
 
     /// The outcome of this payment; `nil` = the cluster has told none.
@@ -101,9 +111,11 @@ package struct PaymentReport: Sendable {
     private func guidance(_ outcome: Outcome) -> String? {
         // A new agreement has a number of its own.
         let agreement = outcome.row.guidance == .sign ? " --agreement NUMBER" : ""
-        return outcome.advice(
+        let advice = outcome.advice(
             on: id, to: creditor, resuming: resumedBy ?? "suanpan payment resume \(name.shellWord)\(agreement)",
             until: resumable(outcome))
+        guard let advice, let repairURL else { return advice }
+        return "\(advice)\nthe payer's bank helps at \(repairURL)"
     }
 
     /// Until when a failed payment can be resumed. `nil` = it cannot.
@@ -130,6 +142,7 @@ extension PaymentReport: Encodable {
 
     package func encode(to encoder: any Encoder) throws {
         var fields = ["id": name]
+        fields["repairUrl"] = repairURL
         if name != id.description { fields["ledgerId"] = id.description }
         switch result {
         case .decided(let decision) where decision.status == .notFound: fields["outcome"] = "notFound"

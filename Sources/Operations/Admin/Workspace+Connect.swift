@@ -13,10 +13,11 @@ extension Workspace {
     /// Makes this the workspace of a cluster that runs elsewhere, or gives such a workspace other seeds. The caller
     /// holds the lock of the workspace.
     ///
-    /// - Parameter folder: has `ca.pem`, `operator.pem` and `operator.key`. The workspace links to it.
+    /// - Parameter folder: has `ca.pem`, and the certificate and key of an operator, a regulator or a participant. The
+    ///   workspace links to it.
     package func connect(to seeds: [Seed], certificates folder: String) async throws -> ClusterTopology {
         let source = Certificates(directory: absolutePath(folder))
-        let cluster = try source.operatorsCluster()
+        let cluster = try source.holdersCluster()
         if hasCluster, try state().seeds == nil || state().cluster != cluster.description {
             throw Failure.configuration("there is a cluster in \(root) already: name another --dir")
         }
@@ -46,16 +47,24 @@ extension Workspace {
 }
 
 extension Certificates {
-    /// The cluster that the operator's certificate names.
-    fileprivate func operatorsCluster() throws(Failure) -> ClusterID {
-        if let missing = [authority, certificate("operator"), key("operator")].first(where: { !FileStore.exists($0) }) {
-            throw .configuration("there is no \(missing): copy it from the workspace in which the cluster was made")
+    /// The name of the certificate with the most rights, of those that have their key here.
+    private var holder: String? {
+        (["operator", "regulator"] + participants.map { Self.name(of: $0) })
+            .first { FileStore.exists(certificate($0)) && FileStore.exists(key($0)) }
+    }
+
+    /// The cluster that the holder's certificate names.
+    fileprivate func holdersCluster() throws(Failure) -> ClusterID {
+        guard FileStore.exists(authority), let holder else {
+            throw .configuration(
+                "\(directory) needs ca.pem, and a certificate with its key: operator.pem and operator.key, or those of "
+                    + "'regulator' or 'participant-N'. Copy them from the workspace in which the cluster was made")
         }
-        let own = try credentials("operator")
-        do { try own.check() } catch { throw .configuration("\(certificate("operator")): \(error)") }
+        let own = try credentials(holder)
+        do { try own.check() } catch { throw .configuration("\(certificate(holder)): \(error)") }
         let names = own.uris.compactMap { $0.split(separator: "/").dropFirst().first }
         guard let cluster = names.compactMap({ ClusterID(String($0)) }).first else {
-            throw .configuration("\(certificate("operator")) names no cluster: take the certificate of an operator")
+            throw .configuration("\(certificate(holder)) names no cluster: take a certificate that Suanpan has issued")
         }
         return cluster
     }
@@ -74,7 +83,7 @@ extension Certificates {
         let places = seeds.indices.map { NodeID(UInt32($0)) }
         let replies = await Nodes.each(places) { place throws(NodeError) in
             let seed = seeds[Int(place.rawValue)]
-            let endpoint = endpoint(seed.host, seed.port, of: cluster)
+            let endpoint = endpoint(seed.host, seed.port, of: cluster, as: holder ?? "operator")
             return try await endpoint.send(ClusterRequest(), within: .seconds(1), retries: true).map
         }
         if let map = replies.values.compactMap({ try? $0.get() }).max(by: { $0.number < $1.number }) { return map }

@@ -140,7 +140,7 @@ extension Workspace {
     private func removeFiles() throws(Failure) {
         let paths = [
             certificates.directory, topologyFile, logDirectory, centralBankFile, targetFile, agreementFile,
-            codeDirectory, settlementRefusalFile, centralBankRevisionFile, gatewayPath, gatewayDirectory, ratesFile,
+            settlementRefusalFile, centralBankRevisionFile, gatewayPath, gatewayDirectory, ratesFile,
         ]
         for path in nodesWithFolder.map(nodeDirectory) + paths { try FileStore.removeAll(path) }
         // What killed commands have half written.

@@ -62,7 +62,9 @@ extension OutcomeRows {
         let amount: UInt64 = number()
         let payee: UInt64 = number()
         let provider: UInt64 = number()
+        record.bill = TransactionID(text())
         switch record.kind {
+        case .notice: record.relatedID = related
         case .refund:
             record.relatedID = related
             record.agreement = own.original

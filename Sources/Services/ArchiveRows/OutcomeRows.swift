@@ -69,6 +69,7 @@ package struct OutcomeRows {
         if record.digest != (0, 0, 0, 0) { withUnsafeBytes(of: record.digest) { hex($0) } }
         skip(1)
         append(product)
+        if let bill = record.bill { text(Array(bill.description.utf8)) } else { skip(1) }
         end[-1] = UInt8(ascii: "\n")
     }
 
@@ -81,12 +82,13 @@ package struct OutcomeRows {
             skip(6)
         case .destinationLeg(let id): related(id)
         case .resumption(let resumption): related(resumption.successor)
+        case .notice(let notice): if let id = notice.about { related(id) } else { skip(8) }
         case .signing(let signing):
             skip(2)
             number(signing.maximumAmount)
             number(signing.validUntil.rawValue)
             skip(4)
-        case .claim(let claim):
+        case .claim(let claim) where claim != .closing:
             text(Array(claim.payment.description.utf8))
             skip(3)
             number(claim.hold)

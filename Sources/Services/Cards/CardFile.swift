@@ -2,7 +2,8 @@ import SuanpanClearingModel
 import SuanpanClient
 import SuanpanSQL
 
-/// The SQLite file of a link. It is no cache: nobody else knows which reversals are open, and at which rates to refund.
+/// The SQLite file of a link. It is no cache: nobody else knows which reversals are open, which cards are bound, and at
+/// which rates to refund.
 ///
 /// Its calls block. Commands may use it while the link runs.
 package final class CardFile: CardBook {
@@ -11,11 +12,13 @@ package final class CardFile: CardBook {
         "CREATE TABLE IF NOT EXISTS cursor (one PRIMARY KEY, text)", "CREATE TABLE IF NOT EXISTS gap (one PRIMARY KEY)",
         """
         CREATE TABLE IF NOT EXISTS rows (reference INTEGER PRIMARY KEY, trace, time, record, state, billing_amount,
-            billing_rate, billing_currency, refunded, due, id UNIQUE, day, card, spent)
+            billing_rate, billing_currency, refunded, due, id UNIQUE, day, card, spent, binds_card)
         """,
         "CREATE INDEX IF NOT EXISTS unfinished ON rows (due) WHERE \(isUnfinished)",
         "CREATE INDEX IF NOT EXISTS cards ON rows (card, day, spent) WHERE spent > 0",
+        "CREATE INDEX IF NOT EXISTS deletable ON rows (reference) WHERE \(isDeletable)",
     ]
+    private static let isDeletable = "state > \(CardRow.State.unresolved.rawValue) AND binds_card = 0"
     private static let isUnfinished = "state <= \(CardRow.State.unresolved.rawValue)"
     private static let isActive = "\(isUnfinished) AND state != \(CardRow.State.unresolved.rawValue)"
 
@@ -75,7 +78,8 @@ package final class CardFile: CardBook {
         values += billing + [Value(row.refunded), Value(row.due.rawValue)]
         values += [Self.key(row.record.id), Value(row.record.id.day.rawValue)]
         values += [.integer(Int64(bitPattern: row.record.debtorAccount)), .integer(Int64(clamping: row.spent))]
-        _ = try database.run("REPLACE INTO rows VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)", values)
+        values.append(.integer(row.bindsCard ? 1 : 0))
+        _ = try database.run("REPLACE INTO rows VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)", values)
     }
 
     package func rows(dueAt now: MonotonicTime, limit: Int) throws -> [CardRow] {
@@ -101,8 +105,8 @@ package final class CardFile: CardBook {
     package func deleteSome(before day: BusinessDay) throws {
         try database.run(
             """
-            DELETE FROM rows WHERE day < $1
-            AND reference IN (SELECT reference FROM rows WHERE NOT \(Self.isUnfinished) ORDER BY reference LIMIT 4)
+            DELETE FROM rows WHERE day < $1 AND reference IN
+            (SELECT reference FROM rows INDEXED BY deletable WHERE \(Self.isDeletable) ORDER BY reference LIMIT 4)
             """, Value(day.rawValue))
     }
 
@@ -158,6 +162,7 @@ package final class CardFile: CardBook {
             }
             row.refunded = numbers[8]
             row.due = MonotonicTime(numbers[9])
+            row.bindsCard = isSound && numbers[14] == 1
             return row
         }
     }

@@ -8,6 +8,7 @@ import SuanpanWire
 ///                                └───▶ declines, or 8 s ─▶ decline  ─▶ another final outcome ─▶ 0420, until 0430
 ///  accepted refund ─▶ row ─▶ 0220, until 0230
 /// ```
+/// A signing binds a card to its sender. It takes the same path, with the account verification 0100 if it pays nothing.
 package struct CardLink {
     package enum Input: Sendable {
         /// Notifications from the card network's subscription. The same one may arrive more than once.
@@ -104,7 +105,11 @@ package struct CardLink {
         let record = line.payment
         let outcome = line.decision.outcome
         let isCardPayment = record.id.debtor == network && record.id.instructing != network
-        if var row = try book.row(record.id) {
+        if let agreement = record.endedAgreement {
+            guard outcome == .noted, var row = try signing(of: agreement) else { return }
+            row.bindsCard = false
+            try book.put(row)
+        } else if var row = try book.row(record.id) {
             // A lost payment has come again. Its card is charged already, so the link responds at once.
             if outcome == .reserved, row.state == .open, recalled.contains(row.reference) {
                 row.due = now
@@ -121,18 +126,39 @@ package struct CardLink {
     }
 
     private mutating func authorise(_ record: Instruction, isCardPayment: Bool) throws {
-        guard isCardPayment, record.kind?.isPlain == true, record.debtorAccount != 0, isSignedOn else {
+        let isSupported = record.kind?.isPlain == true || record.kind == .sign
+        guard isCardPayment, isSupported, record.debtorAccount != 0, isSignedOn else {
             return outputs.append(.respond(record.rejecting(.debitDeclined)))
         }
+        if let reason = try agreementRefusal(of: record) { return outputs.append(.respond(record.rejecting(reason))) }
         guard try book.spent(by: record.debtorAccount, on: record.id.day.year) + record.amount <= yearLimit else {
             return outputs.append(.respond(record.rejecting(.accountLimitExceeded)))
         }
         var row = try newRow(record)
+        row.bindsCard = record.kind == .sign
         row.due = now + Self.issuerTimeout
         deadlines[row.reference] = row.due
         try book.put(row)
         try book.deleteSome(before: record.id.day.before(Self.keptDays))
-        outputs.append(.send(row.message(.request, payment: row)))
+        outputs.append(.send(row.message(row.requestKind, payment: row)))
+    }
+
+    /// The row that binds a card by this agreement.
+    private func signing(of agreement: AgreementID) throws -> CardRow? {
+        guard let row = try book.row(reference: agreement.number), row.bindsCard else { return nil }
+        return AgreementID(row.reference, of: row.record.id) == agreement ? row : nil
+    }
+
+    /// Why the cardholder has not agreed to this debit; `nil` = it needs no agreement, or its agreement allows it.
+    private func agreementRefusal(of debit: Instruction) throws -> Outcome? {
+        guard let agreement = debit.usedAgreement else {
+            return debit.kind == .agreementDebit ? .agreementMissing : nil
+        }
+        guard let row = try signing(of: agreement), row.state == .booked, let terms = row.record.signing,
+            row.record.debtorAccount == debit.debtorAccount
+        else { return .agreementMissing }
+        if terms.validUntil != .none, debit.id.day > terms.validUntil { return .agreementExpired }
+        return terms.maximumAmount != 0 && debit.amount > terms.maximumAmount ? .accountLimitExceeded : nil
     }
 
     private func newRow(_ record: Instruction) throws -> CardRow {
@@ -158,6 +184,7 @@ package struct CardLink {
         case (.booked, false): return try giveUp(row, "the ledger has rejected a payment that it had accepted")
         case (.open, false):
             row.state = .reversing
+            row.bindsCard = false
             row.due = now
         default: return
         }
@@ -188,6 +215,7 @@ package struct CardLink {
     private mutating func giveUp(_ row: CardRow, _ reason: String) throws {
         var row = row
         row.state = .unresolved
+        row.bindsCard = false
         deadlines[row.reference] = nil
         verdicts[row.reference] = nil
         try book.put(row)
@@ -211,7 +239,7 @@ package struct CardLink {
         } else if row.state == .open {
             deadlines[row.reference] = nil
             let verdict = verdicts[row.reference] ?? .debitDeclined
-            outputs.append(.respond(verdict.isAccepted ? row.record.accepting : row.record.rejecting(verdict)))
+            outputs.append(.respond(verdict.isAccepted ? row.approval : row.record.rejecting(verdict)))
         } else if isSignedOn {
             outputs.append(.send(row.message(.reversal, payment: row)))
         }
@@ -278,25 +306,29 @@ package struct CardLink {
             isSignedOn = true
             outputs.append(.log(.signedOn, [:]))
             try book.makeDue()
-        case .request, .refund, .reversal:
+        case .verification, .request, .refund, .reversal:
             refuse("the link takes no \(message.kind.rawValue)")
             outputs.append(.send(message.response(code: "12")!))
-        case .response, .refundResponse, .reversalResponse:
+        case .verificationResponse, .response, .refundResponse, .reversalResponse:
             let reference = message[.reference].flatMap { UInt64($0, radix: 36) }
             guard let reference, let row = try book.row(reference: reference), message.number(.trace) == row.trace
             else { return refuse("the link has sent no request for this \(message.kind.rawValue)") }
-            try message.kind == .response ? decide(row, by: message) : confirm(row, by: message)
+            try message.kind == row.requestKind.response ? decide(row, by: message) : confirm(row, by: message)
         }
     }
 
     private mutating func decide(_ row: CardRow, by response: CardMessage) throws {
         // If a late response has charged the card, the reversal of this row undoes that.
         guard let deadline = deadlines[row.reference], now < deadline else {
-            return refuse("the 0210 is late or repeated", row)
+            return refuse("the \(response.kind.rawValue) is late or repeated", row)
         }
         var row = row
         var code = response[.responseCode] ?? ""
-        if code == "00" {
+        // Card networks also approve an account verification with 85, "no reason to decline".
+        if row.requestKind == .verification, code == "00" || code == "85" {
+            row.billing = CardRow.Billing(amount: 0, rate: 0, currency: UInt64(row.record.currency))
+            code = "00"
+        } else if code == "00" {
             if response.number(.amount) == row.record.amount, response.number(.currency) == UInt64(row.record.currency),
                 let amount = response.number(.billingAmount), let rate = response.number(.billingRate),
                 let currency = response.number(.billingCurrency), currency > 0
@@ -315,7 +347,8 @@ package struct CardLink {
     private mutating func confirm(_ row: CardRow, by response: CardMessage) throws {
         var row = row
         if row.state.isFinished { return }
-        guard row.state == (response.kind == .refundResponse ? .refunding : .reversing) else {
+        let awaited: [CardRow.State: CardMessage.Kind] = [.refunding: .refundResponse, .reversing: .reversalResponse]
+        guard response.kind == awaited[row.state] else {
             return refuse("the link has sent no request for this \(response.kind.rawValue)", row)
         }
         guard response[.responseCode] == "00" else {

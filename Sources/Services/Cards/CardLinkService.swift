@@ -180,7 +180,7 @@ package final class CardLinkService: Sendable {
         while true {
             do {
                 for try await batch in client.events(
-                    of: network, filter: [.authorisations, .debits, .credits], from: cursor)
+                    of: network, filter: [.authorisations, .results, .notices], from: cursor)
                 {
                     // A new file lacks nothing of the days before it.
                     if batch.mayHaveGaps, saved != nil || cursor[batch.shard] != .zero {

@@ -5,6 +5,7 @@ import SuanpanText
 /// docs/reference/iso8583.md says which message has which fields.
 package struct CardMessage: Hashable, Sendable {
     package enum Kind: String, CaseIterable, Sendable {
+        case verification = "0100", verificationResponse = "0110"
         case request = "0200", response = "0210"
         case refund = "0220", refundResponse = "0230"
         case reversal = "0420", reversalResponse = "0430"
@@ -12,8 +13,14 @@ package struct CardMessage: Hashable, Sendable {
 
         /// `nil` for a response.
         package var response: Kind? {
-            [.request: .response, .refund: .refundResponse, .reversal: .reversalResponse, .network: .networkResponse][
-                self]
+            switch self {
+            case .verification: .verificationResponse
+            case .request: .response
+            case .refund: .refundResponse
+            case .reversal: .reversalResponse
+            case .network: .networkResponse
+            default: nil
+            }
         }
     }
 
@@ -22,7 +29,7 @@ package struct CardMessage: Hashable, Sendable {
         case processingCode = 3, amount = 4, billingAmount = 6, transmitted = 7, billingRate = 10, trace = 11
         case localTime = 12, localDate = 13, settlementDate = 15, merchantType = 18, acquirer = 32, reference = 37
         case approvalCode = 38, responseCode = 39, terminal = 41, merchant = 42, responseData = 44, payment = 48
-        case currency = 49, billingCurrency = 51, networkCode = 70, original = 90, token = 102
+        case currency = 49, billingCurrency = 51, agreement = 62, networkCode = 70, original = 90, token = 102
 
         /// The one table of the codec.
         package var format: Format {
@@ -42,7 +49,7 @@ package struct CardMessage: Hashable, Sendable {
             case .acquirer: Format(isNumeric: true, length: 11, prefix: 2)
             case .responseData: Format(isNumeric: false, length: 25, prefix: 2)
             case .token: Format(isNumeric: false, length: 28, prefix: 2)
-            case .payment: Format(isNumeric: false, length: 999, prefix: 3)
+            case .payment, .agreement: Format(isNumeric: false, length: 999, prefix: 3)
             }
         }
     }

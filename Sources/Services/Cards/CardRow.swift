@@ -1,7 +1,7 @@
 import SuanpanClearingModel
 import SuanpanText
 
-/// What the link knows of a payment or a refund. Each message to the issuer is made from a row that is on disk.
+/// What the link knows of a payment, signing or refund. Each message to the issuer is made from a row that is on disk.
 package struct CardRow: Hashable, Sendable {
     /// The file has the raw values.
     package enum State: Int, CaseIterable, Sendable {
@@ -22,7 +22,7 @@ package struct CardRow: Hashable, Sendable {
         package var amount, rate, currency: UInt64
     }
 
-    /// The retrieval reference. It only grows.
+    /// The retrieval reference. It only grows. That of a signing is the number of its agreement too.
     package let reference: UInt64
     /// 1 to 999,999, and then 1 again. So it cannot identify a row.
     package let trace: UInt64
@@ -35,13 +35,19 @@ package struct CardRow: Hashable, Sendable {
     package var refunded: UInt64 = 0
     /// When the link next looks at an unfinished row.
     package var due = MonotonicTime.zero
+    /// Whether this is a signing that has neither failed nor been ended. Such a row is never deleted.
+    package var bindsCard = false
+
+    /// A signing without a first payment only verifies the account.
+    var requestKind: CardMessage.Kind { record.kind == .sign && record.amount == 0 ? .verification : .request }
+    var approval: Instruction { record.kind == .sign ? record.accepting(agreement: reference) : record.accepting }
 
     /// What counts towards its card's year.
     package var spent: UInt64 { record.refund == nil && state != .reversing && state != .reversed ? record.amount : 0 }
 
-    /// The 0200, 0420 or 0220 of this row.
+    /// The 0100, 0200, 0420 or 0220 of this row.
     ///
-    /// - Parameter payment: the row of the 0200, which is this one unless it is a refund.
+    /// - Parameter payment: the row of the 0100 or 0200, which is this one unless it is a refund.
     func message(_ kind: CardMessage.Kind, payment: CardRow) -> CardMessage {
         let paid = payment.record
         let acquirer = payment.record.id.instructing.rawValue
@@ -57,9 +63,12 @@ package struct CardRow: Hashable, Sendable {
         message.set(.token, paid.debtorAccount)
         if (1...9_999).contains(paid.purpose) { message.set(.merchantType, paid.purpose) }
         if (1..<1_000_000_000_000_000).contains(paid.merchant) { message.set(.merchant, paid.merchant) }
-        if kind != .request {
+        if paid.kind == .sign { message[.agreement] = "S\(payment.reference)" }
+        if let agreement = paid.usedAgreement { message[.agreement] = "D\(agreement.number)" }
+        if kind == .reversal || kind == .refund {
             message[.original] =
-                "0200" + payment.trace.zeroPadded(6) + payment.time.cardText + acquirer.zeroPadded(11) + "00000000000"
+                payment.requestKind.rawValue + payment.trace.zeroPadded(6) + payment.time.cardText
+                + acquirer.zeroPadded(11) + "00000000000"
         }
         if kind == .refund, let billing {
             message.set(.billingAmount, billing.amount)
@@ -88,6 +97,6 @@ package protocol CardBook: AnyObject {
     func makeDue() throws
     /// The sum of `CardRow.spent`.
     func spent(by card: UInt64, on days: ClosedRange<BusinessDay>) throws -> UInt64
-    /// Deletes a few of the oldest finished rows, if their day is earlier.
+    /// Deletes a few of the oldest finished rows that bind no card, if their day is earlier.
     func deleteSome(before day: BusinessDay) throws
 }

@@ -97,4 +97,5 @@ extension HTTPResponse {
 
     /// 200 if the outcome is final, otherwise 202.
     init(_ payment: PaymentView) { self.init(json: payment, status: payment.isFinal ? .ok : .accepted) }
+    init(_ notice: NoticeView) { self.init(json: notice, status: notice.isFinal ? .ok : .accepted) }
 }

@@ -116,7 +116,7 @@ final class FXProvider: Sendable {
         guard let client = gateway.members[participant]?.client else { throw CancellationError() }
         let stored = try await worker.run { try $0.cursor(of: participant) }.flatMap(FeedCursor.init)
         let start = stored ?? .start(of: client.topology)
-        for try await batch in client.events(of: participant, filter: .all, from: start) {
+        for try await batch in client.events(of: participant, filter: .all.subtracting(.notices), from: start) {
             guard batch.cursor.epoch(of: batch.shard) == start.epoch(of: batch.shard) else {
                 throw NewEpoch(participant: participant)
             }

@@ -5,6 +5,7 @@ import SuanpanGatewayStore
 import SuanpanISO20022
 import SuanpanText
 import SuanpanWire
+import Synchronization
 
 /// What a payment's description needs besides its record and its message.
 extension Gateway {
@@ -13,16 +14,19 @@ extension Gateway {
         try await described(views(of: lines), for: party)
     }
 
-    /// Adds the originals of refunds, and the authorisers' own reasons for declines.
+    /// Adds the originals of refunds and recalls, and the authorisers' own reasons for declines.
     func described(_ views: [PaymentView], for party: ParticipantID) async throws -> [PaymentView] {
-        let wanted = Set(views.compactMap { $0.record.refund?.original })
+        let wanted = Set(views.compactMap { $0.record.refund?.original ?? NoticeView($0)?.record.notice?.recalled })
+            .union(views.compactMap { $0.message?.notice?.answers?.transaction })
         let names = views.map { view in view.outcome.flatMap { Self.name(ofDecline: $0, of: view.record.id) } }
         let declines = names.compactMap { $0 }
         let originals = wanted.isEmpty ? [:] : try await payments(wanted, of: party)
         let reasons = declines.isEmpty ? [:] : try await messages.values(of: declines)
-        return zip(views, names).map { view, name in
+        return await zip(guided(views), names).map { view, name in
             var view = view
             if let original = view.record.refund.flatMap({ originals[$0.original] }) { view.refunds(original) }
+            if let original = view.record.notice?.recalled.flatMap({ originals[$0] }) { view.recalls(original) }
+            if let id = view.message?.notice?.answers, let request = originals[id.transaction] { view.refuses(request) }
             view.declineReason = name.flatMap { reasons[$0] }.flatMap { try? JSON.decode(from: $0) }
             return view
         }
@@ -33,6 +37,31 @@ extension Gateway {
     func described(_ view: PaymentView, for party: ParticipantID) async -> PaymentView {
         guard view.record.kind == .refund || view.status == .rejected else { return view }
         return (try? await described([view], for: party)[0]) ?? view
+    }
+
+    /// Adds to each rejection where the payer can repair its cause, and until when the purchase can be resumed.
+    private func guided(_ views: [PaymentView]) async -> [PaymentView] {
+        let banks = views.map { $0.record.repairingBank(after: $0.outcome) }
+        let stale = Set(banks.compactMap { $0 }).filter { bank in
+            repairURLs.withLock { $0[bank].map { $0.until < .now } ?? true }
+        }
+        await withDiscardingTaskGroup { group in
+            for bank in stale {
+                group.addTask {
+                    // While the directory is down, the last address stays, and only few rejections wait for it.
+                    let url = await self.reader.repairURL(of: bank)
+                    self.repairURLs.withLock { $0[bank] = (url ?? $0[bank]?.url ?? "", .now + .seconds(10)) }
+                }
+            }
+        }
+        return zip(views, banks).map { view, bank in
+            var view = view
+            if let bank, let url = repairURLs.withLock({ $0[bank]?.url }), !url.isEmpty { view.repairURL = url }
+            if view.outcome?.canBeResumed == true {
+                view.resumableUntil = reader.topology.calendar.closingTime(of: view.record.id.day)
+            }
+            return view
+        }
     }
 
     /// Stores the authoriser's own reason before its decline is sent, so that whoever sees the decline finds it.
@@ -48,12 +77,12 @@ extension Gateway {
         Outcome.declineReasons.contains(outcome) ? Array("decline \(id) \(outcome.rawValue)".utf8) : nil
     }
 
-    /// The accepted payments among `ids`, as far as the inbox or the cluster has them.
+    /// The accepted payments and the notices among `ids`, as far as the inbox or the cluster has them.
     private func payments(_ ids: Set<TransactionID>, of party: ParticipantID) async throws -> [TransactionID:
         PaymentView]
     {
         var lines = try await inbox.lines(of: party, sequences: ids.map(\.sequence))
-            .filter { ids.contains($0.payment.id) && $0.decision.outcome == .accepted }
+            .filter { ids.contains($0.payment.id) && [.accepted, .noted].contains($0.decision.outcome) }
         // The inbox follows each shard by itself, so it may have a refund before its original.
         let missing = ids.subtracting(lines.map(\.payment.id)).map { FetchRequest($0) }
         if !missing.isEmpty, let client = members[party]?.client {

@@ -8,7 +8,7 @@ import SuanpanWire
 extension Gateway {
     private struct Profile: Encodable {
         let participant: ParticipantID
-        var name, bic, clearingSystem, memberId, currency: String?
+        var name, bic, clearingSystem, memberId, codePrefix, repairUrl, currency: String?
         var standIn: Bool?
 
         init(_ participant: ParticipantID, _ profile: ParticipantProfile?) {
@@ -18,6 +18,8 @@ extension Gateway {
             bic = text(profile?.bic)
             clearingSystem = text(profile?.clearingSystem)
             memberId = text(profile?.memberID)
+            codePrefix = text(profile?.codePrefix)
+            repairUrl = text(profile?.repairURL)
         }
     }
 

@@ -22,6 +22,8 @@ package struct Event: Sendable, Encodable {
         case agreement
         case deposit, withdrawal
         case rejection
+        /// A notice to the participant, by its subject.
+        case payerCode, payerCodeRefusal, recall, recallRefusal, agreementEnd
         /// The cluster has lost an earlier event, in a disaster.
         case lost
     }
@@ -36,6 +38,13 @@ package struct Event: Sendable, Encodable {
     /// `nil` for a note or a claim, and for a request that the gateway declines because its message is missing.
     package init?(_ payment: PaymentView, for participant: ParticipantID) {
         let record = payment.record
+        // Only a notice whose message is stored has passed a quota.
+        if let notice = NoticeView(payment), notice.status == .sent, record.creditor == participant {
+            guard let subject = Kind(rawValue: "\(notice.content.subject)") else { return nil }
+            type = subject
+            self.payment = payment
+            return
+        }
         guard record.act != .note || record.kind == .queryOrVoid else { return nil }
         switch (payment.outcome, record.kind) {
         case (.reserved, _): type = record.authoriser == participant ? .authorisationRequest : .reservation
@@ -64,6 +73,7 @@ package struct Event: Sendable, Encodable {
                 messages.append(reported.notification(to: party, agents, calendar, isReversal: isLost))
             }
         }
+        if !isLost, let message = NoticeView(payment)?.iso20022(agents) { messages.append(message) }
         iso20022 = Dictionary(uniqueKeysWithValues: messages.map { ($0.type.name, $0.document) })
     }
 
@@ -75,6 +85,20 @@ package struct Event: Sendable, Encodable {
         event.payment.decision = nil
         return event
     }
+
+    private enum CodingKeys: CodingKey { case type, was, payment, notice, iso20022 }
+
+    package func encode(to encoder: any Encoder) throws {
+        var container = encoder.container(keyedBy: CodingKeys.self)
+        try container.encode(type, forKey: .type)
+        try container.encodeIfPresent(was, forKey: .was)
+        if let notice = NoticeView(payment) {
+            try container.encode(notice, forKey: .notice)
+        } else {
+            try container.encode(payment, forKey: .payment)
+        }
+        try container.encodeIfPresent(iso20022, forKey: .iso20022)
+    }
 }
 
 extension Gateway {
@@ -82,6 +106,8 @@ extension Gateway {
     private static let pageBytes = 8 << 20
     /// The number of events that are read and described in one step.
     static let eventsOfStep = 50
+    /// How long a whole page waits for the states of bills.
+    private static let billMatchTime = Duration.milliseconds(500)
 
     /// `GET /v1/events`
     func events(_ call: Call) async throws -> HTTPResponse {
@@ -130,10 +156,11 @@ extension Gateway {
 
     private func events(of party: ParticipantID, last: Int, _ agents: AgentDirectory?) async throws -> EventPage {
         let page = try await inbox.page(of: party, last: last)
+        let end = ContinuousClock.now + Self.billMatchTime
         var events: [[UInt8]] = []
         for lines in page.lines.parts(of: Self.eventsOfStep).reversed() where !Self.isFull(events) {
             try Task.checkCancellation()
-            events = try await encoded(Array(lines), for: party, agents, areLost: false) + events
+            events = try await encoded(Array(lines), for: party, agents, areLost: false, matchingUntil: end) + events
         }
         return (events, page.next)
     }
@@ -150,26 +177,29 @@ extension Gateway {
             problem.next = "\(page.next)"
             throw problem
         }
-        var events = try await encoded(page.lost + page.lines, for: party, agents, areLost: !page.lost.isEmpty)
+        let end = ContinuousClock.now + Self.billMatchTime
+        var events = try await encoded(
+            page.lost + page.lines, for: party, agents, areLost: !page.lost.isEmpty, matchingUntil: end)
         for _ in 1..<1_000 / Self.eventsOfStep {
             guard page.lines.count == Self.eventsOfStep, !Self.isFull(events), !Task.isCancelled else { break }
             let more = try await inbox.page(of: party, after: page.next, limit: Self.eventsOfStep, forks: forks)
             // The caller's next request learns of a gap or a loss.
             if more.lines.isEmpty { break }
             page = more
-            events += try await encoded(page.lines, for: party, agents, areLost: false)
+            events += try await encoded(page.lines, for: party, agents, areLost: false, matchingUntil: end)
         }
         return (events, page.next)
     }
 
     /// - Parameter agents: with them, each event has its ISO 20022 messages too.
     private func encoded(
-        _ lines: [PaymentNotification], for party: ParticipantID, _ agents: AgentDirectory?, areLost: Bool
-    )
-        async throws -> [[UInt8]]
-    {
+        _ lines: [PaymentNotification], for party: ParticipantID, _ agents: AgentDirectory?, areLost: Bool,
+        matchingUntil end: ContinuousClock.Instant
+    ) async throws -> [[UInt8]] {
         let calendar = reader.topology.calendar
-        let events = try await described(lines, for: party).compactMap { view -> Event? in
+        var views = try await described(lines, for: party)
+        if !areLost { views = await matchingBills(views, for: party, until: end) }
+        let events = views.compactMap { view -> Event? in
             guard var event = Event(view, for: party) else { return nil }
             if let agents { event.addISO20022(for: party, agents, calendar, isLost: areLost) }
             return areLost ? event.lost : event

@@ -55,10 +55,13 @@ extension Gateway {
     func respond(to requests: [PaymentNotification], with client: SuanpanClient) async {
         let members = members
         let views = try? await views(of: requests)
+        // An institution that speaks the client protocol has passed no gateway's check.
+        let ended = (try? await messages.ended(among: requests.compactMap(\.payment.usedAgreement))) ?? []
         let responses = requests.indices.compactMap { at -> Instruction? in
             let request = requests[at].payment
             // The FX provider responds for its participants. It needs no message.
             if exchange?.participants.contains(request.authoriser ?? .none) == true { return nil }
+            if request.usedAgreement.map(ended.contains) == true { return request.rejecting(.agreementMissing) }
             let standsIn = members[request.authoriser ?? .none]?.standsIn == true
             let isCreditWithMessage = request.authorisedBy == .creditor && request.messageDigest != nil
             if standsIn, !isCreditWithMessage {

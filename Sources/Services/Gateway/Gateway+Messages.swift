@@ -33,6 +33,7 @@ extension Gateway {
         guard messageDays.contains(id.transaction.day) else {
             throw Problem(.invalid, parameter: "id", "the store takes no messages of this business day")
         }
+        if let problem = chargeQuota(for: message) { throw problem }
         try await messages.put([(MessageKey(id: id.transaction, digest: digest), bytes)])
         return HTTPResponse(json: ["id": id.description, "digest": digest.description])
     }

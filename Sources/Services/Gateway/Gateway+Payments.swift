@@ -11,6 +11,7 @@ extension Gateway {
         let wait = try call.wait()
         let client = try call.member(id.transaction.instructing).client
         let order = try call.body(PaymentOrder.self)
+        try await checkAgreement(of: order, as: id.transaction, with: client)
         let submission =
             order.creditor == nil
             ? try await submission(id, toMerchant: order, with: client, wait: wait) : try order.submission(id, key: key)
@@ -37,7 +38,7 @@ extension Gateway {
         let order = try call.body(RefundOrder.self)
         var (original, objection): (Instruction?, Problem?)
         do {
-            original = try await self.original(order.original, paidTo: payee, with: client)
+            original = try await self.original(order.original, of: payee, isPayee: true, with: client)
         } catch {
             objection = Problem(error)
         }
@@ -50,27 +51,30 @@ extension Gateway {
         return try await respond(to: submission, with: client, wait: wait)
     }
 
-    /// The record of a payment that is to be refunded; `nil` = neither cluster nor inbox has all payments of its day.
+    /// The record of a payment that is to be refunded or recalled; `nil` = neither cluster nor inbox has its day.
     ///
-    /// - Throws: `notFound` unless it has paid this participant.
-    private func original(_ id: PaymentID, paidTo payee: ParticipantID, with client: SuanpanClient) async throws
+    /// - Parameter isPayee: whether it must have paid the party. Otherwise its id names the party.
+    /// - Throws: `notFound` unless it is accepted.
+    func original(_ id: PaymentID, of party: ParticipantID, isPayee: Bool, with client: SuanpanClient) async throws
         -> Instruction?
     {
         do {
             return try await client.refundable(id.transaction) { line in
-                guard line.payment.creditor == payee else { return false }
+                if isPayee, line.payment.creditor != party { return false }
                 return try await id.names(line.payment, message: views(of: [line])[0].message)
             } archived: {
-                if let line = try await finalLine(of: id.transaction, for: payee) { return line }
-                try await awaitInbox(of: payee)
-                if let line = try await finalLine(of: id.transaction, for: payee) { return line }
-                if try await inbox.mayLack(id.transaction.day, of: payee) { return nil }
+                if let line = try await finalLine(of: id.transaction, for: party) { return line }
+                try await awaitInbox(of: party)
+                if let line = try await finalLine(of: id.transaction, for: party) { return line }
+                if try await inbox.mayLack(id.transaction.day, of: party) { return nil }
                 throw RefundRefusal.notAccepted(nil)
             }
         } catch RefundRefusal.isRefund {
-            throw Problem(pointer: "#/original", "a refund cannot be refunded: pay anew")
+            let advice = isPayee ? "pay anew" : "ask its payee for a new payment"
+            throw Problem(pointer: "#/original", "a refund cannot be refunded: \(advice)")
         } catch is RefundRefusal {
-            throw Problem(.notFound, pointer: "#/original", "no accepted payment with this id has paid \(payee)")
+            let what = isPayee ? "with this id has paid \(party)" : "has this id"
+            throw Problem(.notFound, pointer: "#/original", "no accepted payment \(what)")
         }
     }
 
@@ -87,7 +91,7 @@ extension Gateway {
     }
 
     /// Returns if this payment is the only one that replaces the failed one.
-    private func note(_ failed: PaymentID, resumedBy submission: Submission, with client: SuanpanClient) async throws {
+    func note(_ failed: PaymentID, resumedBy submission: Submission, with client: SuanpanClient) async throws {
         do {
             try await client.resume(failed.transaction, with: submission.record)
         } catch let refusal as ResumptionRefusal {
@@ -107,6 +111,7 @@ extension Gateway {
     func payment(of call: Call) async throws -> PaymentView {
         let parties = call.parties
         let view = try await payment(call.id(), seenBy: parties, with: parties.map { try call.member($0).client })
+        if view.record.kind == .notice { throw Problem(.notFound, "a notice has this id, so no payment can have it") }
         return await described(view, for: parties.first(where: view.isVisible) ?? .none)
     }
 
@@ -127,6 +132,9 @@ extension Gateway {
         }
         if request.isFinal { return request }
         let record = try response.record(for: request.record)
+        if case .approved(let number?) = response, try await hasEnded(AgreementID(number, of: record.id)) {
+            throw Problem(pointer: "#/agreement", "an agreement with this number has ended: assign a new number")
+        }
         let client = try call.member(authoriser).client
         if case .declined(let outcome, let own?) = response { await keep(own, ofDecline: outcome, of: request.record) }
         var decision = try await end(with: record, by: client, within: wait)
@@ -136,7 +144,9 @@ extension Gateway {
         if decision?.status == .idConflict {
             return try await payment(request.id, seenBy: [authoriser], with: [client])
         }
-        return await described(PaymentView(record, decision, message: request.message, id: request.id), for: authoriser)
+        let view = PaymentView(record, decision, message: request.message, id: request.id)
+        await keep(ifSigning: view)
+        return await described(view, for: authoriser)
     }
 
     /// `PUT /v1/payments/{id}/cancellation`

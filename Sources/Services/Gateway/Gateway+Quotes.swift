@@ -26,9 +26,9 @@ extension Gateway {
         }
         let wallet = try call.participant(call.query("participant"))
         let request = try call.body(Request.self)
-        let code = try Self.code(request.code)
+        let scanned = try await verified(request.code)
+        let (shop, code) = (scanned.shop, scanned.code)
         let amount = try await refusing { try code.amount(entered: request.amount) }
-        let shop = try await refusing { try await reader.payee(code.merchant) }
         let currency = try await call.member(wallet).client.position(of: wallet).currency
         let now = Clocks.wall()
         let quote = try Self.quote(amount, from: currency, to: code.currency.number, rates(at: now), at: now)
@@ -37,7 +37,7 @@ extension Gateway {
                 merchant: "\(shop.id)", name: shop.name, city: shop.city, amount: "\(amount)",
                 currency: code.currency.letters, price: "\(quote.price)", fee: "\(quote.fee)",
                 priceCurrency: quote.rate.from.letters, expires: "\(quote.expires.date)T\(quote.expires.timeOfDay)Z",
-                bill: code.bill))
+                bill: code.bill?.name.text))
     }
 
     /// `PUT /v1/exchanges/{id}`
@@ -47,15 +47,16 @@ extension Gateway {
         let client = try call.member(id.transaction.instructing).client
         let end = ContinuousClock.now + wait
         let order = try call.body(WalletOrder.self)
-        let code = try Self.code(order.code)
+        let scanned = try await verified(order.code, for: id.transaction)
+        let code = scanned.code
         _ = try await refusing { try code.amount(entered: order.amount) }
         let from = order.priceCurrency.number
         let to = code.currency.number
         guard let source = try await provider(of: from), let destination = try await provider(of: to) else {
             throw Problem(QuoteError.noRate(from: from, to: to))
         }
-        let unclaimed = try await order.submission(
-            id, paying: refusing { try await reader.payee(code.merchant) }, in: code.currency, bill: code.bill,
+        let unclaimed = try order.submission(
+            id, paying: scanned.shop, in: code.currency, bill: code.bill?.name.text,
             through: (source, destination), key: key)
         // The provider decides, by ledger time. This check only tells the reason, and keeps the id and the bill free.
         // A retry gets its old outcome, however old its quote is.
@@ -66,7 +67,7 @@ extension Gateway {
         {
             throw Problem(refusal)
         }
-        let claimed = try await refusing { try await client.claimBill(of: code, for: unclaimed.record, wait: wait) }
+        let claimed = try await refusing { try await client.claimBill(of: scanned, for: unclaimed.record, wait: wait) }
         let submission = try Submission(claimed, unclaimed.message, key: key)
         return try await response(for: submit([submission], wait: wait)[0].get(), until: end)
     }

@@ -12,6 +12,9 @@ extension Gateway {
     func paymentWithRefunds(of call: Call) async throws -> PaymentView {
         var view = try await payment(of: call)
         let record = view.record
+        if call.parties.contains(record.creditor) {
+            view = await matchingBills([view], for: record.creditor, until: .now + .seconds(5))[0]
+        }
         guard view.status == .accepted, record.kind != .refund,
             let party = [record.creditor, record.id.debtor].first(where: call.parties.contains),
             var lines = try? await inbox.refunds(of: record, for: party, limit: Self.mostRefunds)

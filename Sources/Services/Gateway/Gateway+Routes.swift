@@ -45,8 +45,12 @@ extension Gateway {
         "PUT /v1/payments/*/authorisation": Route(query: ["wait"]) { try await $0.authorise($1) },
         "PUT /v1/payments/*/cancellation": Route(query: ["wait"]) { try await $0.cancel($1) },
 
+        "PUT /v1/recalls/*": Route(query: ["wait"]) { try await $0.recall($1) },
+        "PUT /v1/refusals/*": Route(query: ["wait"]) { try await $0.refuseRequest($1) },
         "PUT /v1/refunds/*": Route(query: ["wait"]) { try await $0.refund($1) },
         "PUT /v1/agreements/*": Route(query: ["wait"]) { try await $0.sign($1) },
+        "GET /v1/agreements": Route(query: ["participant", "after"]) { try await $0.agreements($1) },
+        "PUT /v1/agreement-ends/*": Route(query: ["wait"]) { try await $0.endAgreement($1) },
 
         iso20022Route: Route(query: ["wait"], bodyLimit: XMLElement.maximumBytes) { await $0.iso20022($1) },
 
@@ -67,6 +71,16 @@ extension Gateway {
         "GET /v1/positions/*": Route { try await $0.position($1) },
         "GET /v1/windows": Route { gateway, _ in try await gateway.windows() },
         "GET /v1/participants": Route(query: ["after"]) { try await $0.participants($1) },
+        "PUT /v1/merchants/*": Route(query: ["participant"]) { try await $0.putMerchant($1) },
+        "GET /v1/merchants/*": Route { try await $0.getMerchant($1) },
+
+        "PUT /v1/bills/*": Route { try await $0.registerBill($1) },
+        "GET /v1/bills/*": Route(query: ["wait"]) { try await $0.showBill($1) },
+        "GET /v1/bills/*/code.svg": Route { try await HTTPResponse(picturing: $0.billCode($1)) },
+        "PUT /v1/bills/*/payer-code": Route { try await $0.sendPayerCode($1) },
+        "PUT /v1/bills/*/closure": Route(query: ["wait"]) { try await $0.closeBill($1) },
+        "GET /v1/merchants/*/code": Route { try await HTTPResponse(json: ["code": $0.staticCode($1)]) },
+        "GET /v1/merchants/*/code.svg": Route { try await HTTPResponse(picturing: $0.staticCode($1)) },
 
         "POST /v1/codes/read": Route { try await $0.readCode($1) },
         "POST /v1/quotes": Route(query: ["participant"]) { try await $0.quote($1) },

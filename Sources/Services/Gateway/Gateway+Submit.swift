@@ -32,11 +32,11 @@ extension Gateway {
             }
         }
         for (sender, positions) in Dictionary(grouping: sent, by: { submissions[$0].record.id.instructing }) {
-            let part = positions.map { submissions[$0] }
             do {
                 guard let client = members[sender]?.client else {
                     throw Problem(.forbidden, "this gateway does not serve participant \(sender)")
                 }
+                let part = try await checkingAgreements(of: positions.map { submissions[$0] })
                 let allowed = part.filter { $0.objection == nil }
                 try await messages.put(allowed.map { (MessageKey(id: $0.record.id, digest: $0.digest), $0.bytes) })
                 for (position, result) in zip(positions, await send(part, with: client, until: end)) {
@@ -51,6 +51,7 @@ extension Gateway {
 
     /// No card number may reach the store.
     func cardProblem(in message: Message) -> Problem? {
+        if message.notice != nil, message.debtor == nil { return nil }
         guard cardNetworks.contains(message.id.transaction.debtor), message.debtor?.account?.isCardNumber != false
         else { return nil }
         return Problem(pointer: "#/debtor/account", "give the card network's token, and never a card number")
@@ -87,6 +88,7 @@ extension Gateway {
                 let approval = try? await client.payment(view.record.id)?.instruction
                 view = PaymentView(
                     approval ?? view.record, approval == nil ? nil : view.decision, message: view.message)
+                await keep(ifSigning: view)
             }
             remember(ifRefund: view)
             results[position] = .success(await described(view, for: view.record.id.instructing))
@@ -133,9 +135,11 @@ extension Gateway {
         if submission.isRetry(of: record) { return PaymentNotification(status.decision, record) }
         let other = try await views(of: [PaymentNotification(status.decision, record)])[0]
         guard submission.id.names(record, message: other.message) else { throw Problem.collision }
-        throw Problem(
-            .idConflict, "another payment has this id, and it is \(other.status): look at it before you pay again",
-            payment: PaymentView(record, status.decision, withoutMessage: other.id))
+        let advice =
+            record.kind == .notice || submission.record.kind == .notice
+            ? "another of your payments or notices has this id: take another reference"
+            : "another payment has this id, and it is \(other.status): look at it before you pay again"
+        throw Problem(.idConflict, advice, payment: PaymentView(record, status.decision, withoutMessage: other.id))
     }
 
     /// Sends a record that ends a reservation or voids an id.

@@ -62,6 +62,7 @@ package final class Gateway: Sendable {
     let protected = Mutex<Set<ParticipantID>>([])
     /// The last accepted refunds that went through this gateway. Its inbox may not have them yet.
     let newRefunds = Mutex<[(line: PaymentNotification, until: ContinuousClock.Instant)]>([])
+    let noticeQuota = Mutex(NoticeQuota())
     let eventPages = Turns()
     /// Limits the transactions in the ISO 20022 messages in progress. Even a short message can have a thousand.
     let transactions = Mutex(Quota("transactions", (each: 4_096, all: 32_768)))
@@ -75,6 +76,8 @@ package final class Gateway: Sendable {
     let cardNetworks: [ParticipantID]
     let faults: (any FaultSource)?
     let agentCache = AgentCache()
+    /// The banks' repair addresses, and when each must be read again.
+    let repairURLs = Mutex<[ParticipantID: (url: String, until: ContinuousClock.Instant)]>([:])
     private let roster: Mutex<[ParticipantID: Member]>
 
     package init(

@@ -2,14 +2,15 @@ import SuanpanClearingModel
 import SuanpanClient
 import SuanpanGatewayStore
 import SuanpanSQL
+import SuanpanWire
 import Synchronization
 
 /// Follows the cluster for the members of one certificate.
 ///
 /// ```
 ///  authorisation requests, from now on ──▶ stand-in, declines      never waits for the inbox
-///  all events, from the newest cursor  ──▶ inbox
-///  all events, from the oldest cursor  ──▶ inbox                   only until new members have their history
+///  all events, from the newest cursor  ──▶ agreements, inbox
+///  all events, from the oldest cursor  ──▶ agreements, inbox       only until new members have their history
 /// ```
 final class MemberFeed: Sendable {
     /// What the subscription to authorisation requests knows of a shard. It has no backlog, so it sees the log's end.
@@ -150,15 +151,42 @@ final class MemberFeed: Sendable {
             if ordinals.lowerBound < watchedFrom ?? ordinals.upperBound { respond(to: batch.events) }
             let gapsThrough =
                 batch.mayHaveGaps ? try await client.openDays(of: batch.shard)?.upperBound ?? gateway.today : nil
+            // The inbox has the cursor. So a gateway that dies between these two writes gets the batch again.
+            try await keepAgreements(in: batch.events)
+            let lines = await gateway.withoutUnstoredNotices(batch.events)
             try await gateway.inbox.add(
                 Inbox.Batch(
-                    for: members, shard: batch.shard, ordinals: ordinals, lines: batch.events,
+                    for: members, shard: batch.shard, ordinals: ordinals, lines: lines,
                     gapsThrough: gapsThrough, epoch: epoch), generation: start.generation)
             if isFront { continue }
             let reached = try await gateway.inbox.coverage(of: members).oldest
             if zip(reached, state.withLock { $0.front }).allSatisfy(>=) { return }
         }
         throw CancellationError()
+    }
+
+    /// Stores the signings and ends of the members' agreements, but no end of an agreement that nobody has signed.
+    private func keepAgreements(in lines: [PaymentNotification]) async throws {
+        let signings = lines.filter { line in
+            line.signedAgreement.map { !participants.isDisjoint(with: [$0.bank, $0.institution]) } == true
+        }
+        let ends = lines.compactMap { line in line.payment.endedAgreement.map { (id: $0, line: line) } }
+        if signings.isEmpty, ends.isEmpty { return }
+        let stored = try await gateway.messages.signed(among: ends.map(\.id))
+        var kept = signings + ends.filter { stored.contains($0.id) }.map(\.line)
+        // The signing may still be on its way from another shard. If that shard does not reply, the end counts.
+        for part in ends.filter({ !stored.contains($0.id) }).parts(of: 100) {
+            let replies = await client.send(all: part.map { FetchRequest($0.line.payment.relatedID) })
+            for (end, reply) in zip(part, replies) {
+                if case .success(let found) = reply,
+                    found.payment.flatMap({ PaymentNotification(found.decision, $0).signedAgreement }) != end.id
+                {
+                    continue
+                }
+                kept.append(end.line)
+            }
+        }
+        try await gateway.messages.keepAgreements(in: kept)
     }
 
     /// Notes where the logs end, and waits until the inbox has come so far.

@@ -121,6 +121,12 @@ extension Fields {
         digits(name, in: 1...UInt64.max, "a positive number as a string, as in \"42\"")
     }
 
+    package mutating func participant(_ name: String) -> ParticipantID? {
+        value(name, "a participant's number, as in 104") { (number: UInt32) in
+            number == 0 ? nil : ParticipantID(number)
+        }
+    }
+
     package mutating func currency(_ name: String) -> CurrencyCode? {
         value(name, "the letters of ISO 4217, as in \"CNY\"", CurrencyCode.init(letters:))
     }

@@ -52,9 +52,7 @@ package struct Party: Hashable, Sendable, Encodable, RequestBody {
     }
 
     package init(_ fields: inout Fields) {
-        participant = fields.value("participant", "a participant's number, as in 104") { (number: UInt32) in
-            number == 0 ? nil : ParticipantID(number)
-        }
+        participant = fields.participant("participant")
         account = fields.text("account", .account)
         name = fields.text("name", .name)
     }
@@ -74,7 +72,7 @@ package struct Message: Hashable, Sendable {
     package var creditor: Party?
     /// Remittance information.
     package var text: String?
-    /// The payment that a refund gives back.
+    /// The payment that a refund gives back, or that a notice is about.
     package var original: PaymentID?
     /// The failed payment that this one replaces.
     package var resumes: PaymentID?
@@ -82,6 +80,8 @@ package struct Message: Hashable, Sendable {
     package var bill: String?
     /// Only in the message of an exchange.
     package var destination: Destination?
+    /// Only in the message of a notice.
+    package var notice: NoticeContent?
     /// The transaction's element in exclusive canonical XML, if the sender has written ISO 20022.
     package var iso20022: String?
     /// Nodes cannot compute it. So they cannot find an account by guessing until the digest fits.
@@ -130,9 +130,10 @@ package struct Message: Hashable, Sendable {
         // The legs of an exchange have other fields in place of merchant and reference.
         let delivered = source == nil ? record.order?.amount : record.amount
         guard message.id.transaction == record.id, message.id.names(record), message.amount == record.amount,
-            message.currency.number == record.currency, message.original?.transaction == record.refund?.original,
+            message.currency.number == record.currency, message.hasNotice(of: record),
+            message.original?.transaction == record.refund?.original ?? record.notice?.about,
             message.destination?.amount == delivered.map({ "\($0)" }),
-            delivered != nil || message.bill.map(MerchantCode.reference) ?? record.reference == record.reference,
+            message.bill.map(record.namesBill) ?? true,
             fits(message.debtor, record.id.debtor, record.debtorAccount),
             fits(message.creditor, record.order?.payee ?? record.creditor, record.creditorAccount)
         else { return nil }
@@ -151,6 +152,12 @@ package struct Message: Hashable, Sendable {
 }
 
 extension Instruction {
+    /// Whether this payment names a bill of its payee that has this name.
+    fileprivate func namesBill(_ name: String) -> Bool {
+        guard let bill else { return false }
+        return BillName(name)?.id(at: order?.payee ?? creditor, on: bill.day) == bill
+    }
+
     /// The source leg whose message this payment shares. Anybody can make a payout look like a destination leg.
     package func sourceLegID(ifPaidBy providers: [ParticipantID]) -> TransactionID? {
         providers.contains(id.debtor) ? sourceLegID : nil
@@ -160,6 +167,7 @@ extension Instruction {
 extension Message: RequestBody, Encodable {
     private enum CodingKeys: CodingKey {
         case id, amount, currency, debtor, creditor, text, original, resumes, bill, destination, iso20022, salt
+        case notice
     }
 
     package init(_ fields: inout Fields) {
@@ -174,6 +182,7 @@ extension Message: RequestBody, Encodable {
         resumes = fields.id("resumes")
         bill = fields.text("bill", .name)
         destination = fields.object("destination")
+        notice = fields.object("notice")
         iso20022 = fields.value("iso20022", "a string") { (xml: String) in xml }
         salt = fields.text("salt", .name)
     }
@@ -190,6 +199,7 @@ extension Message: RequestBody, Encodable {
         try container.encodeIfPresent(resumes, forKey: .resumes)
         try container.encodeIfPresent(bill, forKey: .bill)
         try container.encodeIfPresent(destination, forKey: .destination)
+        try container.encodeIfPresent(notice, forKey: .notice)
         try container.encodeIfPresent(iso20022, forKey: .iso20022)
         try container.encodeIfPresent(salt, forKey: .salt)
     }

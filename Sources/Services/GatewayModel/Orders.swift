@@ -1,4 +1,5 @@
 import SuanpanClearingModel
+import SuanpanCodes
 import SuanpanDigests
 import SuanpanISO20022
 
@@ -12,7 +13,9 @@ package struct PaymentOrder: Sendable {
     package var creditor: Party?
     /// The QR code that the payer has scanned.
     package var code: String?
-    /// The merchant that has scanned the payer's QR code.
+    /// The payer's code that the till has scanned. Then `code` is that of the till's bill.
+    package var payerCode: PayerCode?
+    /// A merchant that is paid without a code, as with a card. Such a payment pays no bill.
     package var merchant: MerchantID?
     package var text: String?
     /// `nil` = the debtor authorises the payment, unless it sends the payment itself.
@@ -80,6 +83,8 @@ extension PaymentOrder: RequestBody {
         fields.require("amount")
         self.init(&fields, leastAmount: 1)
         code = fields.value("code", "the text of a merchant's QR code") { (text: String) in text }
+        payerCode = fields.payerCode("payerCode")
+        if payerCode != nil { fields.require("code") }
         merchant = fields.number("merchant").map { MerchantID($0) }
         authorisedBy = fields.value("authorisedBy", "\"nobody\", \"debtor\" or \"creditor\"") { (name: String) in
             [AuthorisingSide.nobody, .debtor, .creditor].first { $0.name == name }
@@ -127,6 +132,9 @@ package struct AgreementOrder: Sendable, RequestBody {
         guard first.debtor?.account != nil else { throw Problem(pointer: "#/debtor/account", "this field is required") }
         guard let payee = first.creditor?.participant else {
             throw Problem(pointer: "#/creditor/participant", "this field is required")
+        }
+        guard validUntil == .none || validUntil >= id.transaction.day else {
+            throw Problem(pointer: "#/validUntil", "this day is over")
         }
         let record = Instruction.sign(
             id.transaction, paying: first.amount, currency: first.currency.number, to: payee,

@@ -58,10 +58,10 @@ package struct PaymentID: Hashable, Sendable, CustomStringConvertible {
         "\(transaction.debtor)-\(transaction.instructing)-\(transaction.day.compactText)-\(reference)"
     }
 
-    /// The record with this id's check value, unless a bill or an exchange order takes the place of that.
+    /// The record with this id's check value, unless an exchange order takes the place of that.
     package func naming(_ record: Instruction) -> Instruction {
         var record = record
-        if let check, record.kind != .qrMerchantPresented, record.order == nil { record.reference = check }
+        if let check, record.order == nil { record.reference = check }
         return record
     }
 
@@ -70,9 +70,9 @@ package struct PaymentID: Hashable, Sendable, CustomStringConvertible {
     ///
     /// - Parameter message: the record's message, if there is one.
     package func names(_ record: Instruction, message: Message? = nil) -> Bool {
-        guard let check, record.kind != .queryOrVoid, record.order == nil else { return true }
-        // The `reference` of a QR payment is the merchant's bill.
-        if record.kind == .qrMerchantPresented { return message.map { $0.id == self } ?? true }
+        guard let check, record.kind != .queryOrVoid else { return true }
+        // A source leg has the payee's amount in place of the check value.
+        if record.order != nil { return message.map { $0.id == self } ?? true }
         let compared: UInt64 = record.authorisedBy == .creditor ? 0xFFFF_FFFF : .max
         return (record.reference ^ check) & compared == 0
     }

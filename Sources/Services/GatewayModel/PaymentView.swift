@@ -23,10 +23,17 @@ package struct PaymentView: Sendable {
     package private(set) var isMessageMissing: Bool
     /// The authoriser's own reason for its decline.
     package var declineReason: Reason?
+    /// Of a rejection: the repair address of the payer's bank, and until when the purchase can be resumed.
+    package var repairURL: String?
+    package var resumableUntil: WallTime?
+    /// Only the creditor's events and look-ups have it, for a credit that names a bill.
+    package var billMatch: BillMatch?
     /// The refunds of this payment. Only its look-up has them.
     package var acceptedRefunds: [PaymentView] = []
-    /// The payment that a refund gives back, if it is known. A struct can hold its own type only in an array.
+    /// The original of a refund or a recall, if it is known. A struct can hold its own type only in an array.
     private var originals: [PaymentView] = []
+    /// Whether this is a refusal, and its recipient has really sent the request that it names.
+    private(set) var isVerifiedRefusal = false
 
     /// - Parameters:
     ///   - message: it must fit the record.
@@ -66,6 +73,7 @@ package struct PaymentView: Sendable {
     /// what it authorises.
     package func isVisible(to participant: ParticipantID) -> Bool {
         if participant == record.id.debtor || participant == record.id.instructing { return true }
+        if record.kind == .notice { return participant == record.creditor && outcome == .noted }
         let wasReserved = outcome == .reserved || record.act?.isEnd == true
         return participant == record.creditor
             && (status == .accepted || record.authorisedBy == .creditor && wasReserved)
@@ -80,6 +88,27 @@ extension PaymentView {
         else { return }
         originals = [payment]
     }
+
+    /// Adds the original of this recall or refusal, if it is as the notice says. The ledger checks the payer's side.
+    package mutating func recalls(_ payment: PaymentView) {
+        let paid = payment.record
+        let payee = record.notice?.subject == .recall ? record.creditor : record.id.instructing
+        guard paid.id == record.notice?.recalled, paid.creditor == payee, payment.status == .accepted,
+            paid.kind != .refund, paid.currency == record.currency, paid.amount >= record.amount
+        else { return }
+        originals = [payment]
+    }
+
+    /// Compares this refusal with the request that it names. Anybody can send one, and name any request.
+    package mutating func refuses(_ request: PaymentView) {
+        guard let own = message?.notice, let asked = request.message?.notice, request.outcome == .noted,
+            request.record.id.instructing == record.creditor, request.record.creditor == record.id.instructing,
+            request.record.relatedID == record.relatedID, own.answers == request.id
+        else { return }
+        isVerifiedRefusal = asked.subject.refusal == own.subject && asked.caseID == own.caseID && asked.code == own.code
+    }
+
+    var verifiedOriginal: PaymentView? { originals.first }
 
     /// The id of the payment that a refund gives back.
     package var original: PaymentID? { message?.original ?? record.refund.map { PaymentID($0.original) } }
@@ -108,7 +137,7 @@ extension PaymentView {
         }
         if let xml = message?.iso20022 { details.add(xml: xml, of: record, reference: id.reference) }
         // The sender of a refund must not say whose money comes back.
-        if let paid = originals.first?.details {
+        if record.kind == .refund, let paid = verifiedOriginal?.details {
             details.debtor = paid.creditor
             details.creditor = paid.debtor
             details.merchant = paid.merchant
@@ -139,7 +168,8 @@ extension PaymentView: Encodable {
         case id, status, outcome, isoReason, guidance, window, time, kind, amount, currency, debtor, creditor, text
         case authorisedBy, original, originalAmount, resumes, merchant, bill, agreement, maximumAmount, validUntil
         case digest, messageMissing, ledgerId, sourceLeg, reasonText, returnReason, unverified, remittance, purpose
-        case endToEndId, transactionId, refunds, refunded
+        case repairedBy, repairUrl, resumableUntil
+        case endToEndId, transactionId, refunds, refunded, billMatch
     }
 
     package func encode(to encoder: any Encoder) throws {
@@ -156,6 +186,9 @@ extension PaymentView: Encodable {
                 try put(.isoReason, declineReason?.code ?? outcome.isoReason)
                 try put(.reasonText, declineReason?.text)
                 try put(.guidance, outcome.row.guidance.rawValue)
+                try put(.repairedBy, outcome.repairedBy?.rawValue)
+                try put(.repairUrl, repairURL)
+                try put(.resumableUntil, resumableUntil.map { "\($0.date)T\($0.timeOfDay)Z" })
             }
             if outcome.isKept { try put(.time, "\(decision.ledgerTime.date)T\(decision.ledgerTime.timeOfDay)Z") }
             if status == .accepted, record.kind?.isPayment == true {
@@ -179,6 +212,7 @@ extension PaymentView: Encodable {
         if !details.remittance.isEmpty { try container.encode(details.remittance, forKey: .remittance) }
         try put(.merchant, details.merchant)
         try put(.bill, details.bill)
+        try put(.billMatch, billMatch?.rawValue)
         try put(.agreement, details.agreement)
         try put(.purpose, details.purpose)
         try put(.endToEndId, details.identification?.endToEnd)

@@ -7,7 +7,7 @@ package struct Problem: Error, Sendable, CustomStringConvertible {
     package enum Code: String, Sendable, CaseIterable {
         case malformed, forbidden, notFound, methodNotAllowed, idConflict, referenceCollision, expired, tooLarge
         case invalid, tooManyRequests, headersTooLarge, unavailable, windowNotClosed, possibleDuplicate
-        case billPaid, billClaimed, priceNotQuoted, originalUnverified
+        case billPaid, billClaimed, billClosed, codeUsed, priceNotQuoted, originalUnverified, agreementEnded
 
         /// The HTTP status, and what all problems of this type have in common.
         package var row: (status: Int, title: String) {
@@ -23,6 +23,9 @@ package struct Problem: Error, Sendable, CustomStringConvertible {
             case .originalUnverified: (409, "The original of the refund cannot be verified")
             case .billPaid: (409, "The bill is paid")
             case .billClaimed: (409, "Another payment has claimed the bill")
+            case .billClosed: (409, "The bill is closed")
+            case .codeUsed: (409, "The payer's code belongs to another payment")
+            case .agreementEnded: (409, "The agreement has ended")
             case .expired: (410, "No longer kept")
             case .tooLarge: (413, "The request is too large")
             case .invalid: (422, "The request has invalid fields")

@@ -32,7 +32,7 @@ package struct Submission: Sendable {
         if let account = message.creditor?.account {
             record.creditorAccount = key.token(of: account, at: record.creditor)
         }
-        if record.kind != .qrMerchantPresented, record.order == nil { record.reference = message.id.check ?? 0 }
+        if record.order == nil { record.reference = message.id.check ?? 0 }
         if let alias { record.reference = UInt64(PaymentID.alias(alias)) << 32 | record.reference & 0xFFFF_FFFF }
         record.messageDigest = digest
         // A node would refuse all records that are sent together with this one.
@@ -50,6 +50,7 @@ package struct Submission: Sendable {
     package func isRetry(of earlier: Instruction) -> Bool {
         earlier.messageDigest == digest && earlier.kind == record.kind && earlier.amount == record.amount
             && earlier.currency == record.currency && earlier.authorisedBy == record.authorisedBy
+            && earlier.bill == record.bill
             && (record.order != nil || earlier.merchant == record.merchant && earlier.product == record.product)
             && (record.kind == .sign || earlier.agreement == record.agreement)
     }

@@ -48,10 +48,6 @@ package struct WalletOrder: Sendable, RequestBody {
         _ id: PaymentID, paying shop: Merchant, in currency: CurrencyCode, bill: String?,
         through provider: (source: ParticipantID, destination: ParticipantID), key: AccountKey
     ) throws -> Submission {
-        // The source leg has the merchant's amount in place of a text's check value.
-        guard id.check == nil else {
-            throw Problem(.invalid, parameter: "id", "the reference of an exchange is a number below 2^47")
-        }
         var record = Instruction.sourceLeg(
             id.transaction, paying: price, currency: priceCurrency.number, to: provider.source,
             for: ExchangeOrder(amount: amount, payee: shop.acquirer, provider: provider.destination),

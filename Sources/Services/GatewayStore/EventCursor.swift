@@ -69,6 +69,7 @@ extension PaymentNotification {
         let instructing = payment.id.instructing
         switch decision.outcome {
         case .accepted: return [debtor, payment.creditor, instructing]
+        case .noted where payment.kind == .notice: return [instructing, payment.creditor]
         case .reserved: return [debtor, payment.authoriser ?? debtor]
         default:
             return payment.act?.isEnd == true ? [debtor, payment.authoriser ?? debtor, instructing] : [instructing]

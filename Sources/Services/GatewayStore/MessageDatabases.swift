@@ -3,7 +3,7 @@ import SuanpanClearingModel
 import SuanpanSQL
 
 /// One thread's connections to the messages: to a SQLite file for each business day, or to one PostgreSQL server.
-/// The day `none` stands for the bindings, which are found without their days.
+/// The day `none` stands for the bindings and agreements, which are found without their days.
 final class MessageDatabases {
     private static let table = """
         CREATE TABLE IF NOT EXISTS messages (
@@ -32,7 +32,7 @@ final class MessageDatabases {
             if let database = open[key], database.isUsable { return database }
             // A deleted file keeps its space until it is closed.
             open = open.filter { $0.key != key && $0.value.isUsable }
-            let tables = day == .none ? Binding.tables : [Self.table]
+            let tables = day == .none ? Binding.tables + StoredAgreement.tables : [Self.table]
             let database: any Database =
                 try isServer ? connect() : SQLite(path: path(of: day), setUp: Self.settings + tables)
             open[key] = database
@@ -43,7 +43,7 @@ final class MessageDatabases {
     private func connect() throws -> PostgreSQL {
         if let failure, .now < failure.until { throw failure.error }
         do {
-            return try PostgreSQL(url: location, setUp: [Self.table] + Binding.tables)
+            return try PostgreSQL(url: location, setUp: [Self.table] + Binding.tables + StoredAgreement.tables)
         } catch {
             failure = (error, .now + .milliseconds(200))
             throw error
@@ -60,6 +60,7 @@ final class MessageDatabases {
     /// Returns whether more may be left.
     func deleteSome(before day: BusinessDay) throws -> Bool {
         if try mayHave(.none), try Binding.deleteSome(before: day, from: self[.none]) { return true }
+        if try mayHave(.none), try StoredAgreement.deleteSomeUnsigned(before: day, from: self[.none]) { return true }
         if isServer {
             let some = "SELECT day, id, digest FROM messages WHERE day < $1 ORDER BY day LIMIT 2000"
             let statement = "DELETE FROM messages WHERE (day, id, digest) IN (\(some)) RETURNING id"

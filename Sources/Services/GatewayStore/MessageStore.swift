@@ -60,8 +60,8 @@ package final class MessageStore: Sendable {
         }
     }
 
-    private let writer: Worker<MessageDatabases>
-    private let reader: Worker<MessageDatabases>
+    let writer: Worker<MessageDatabases>
+    let reader: Worker<MessageDatabases>
     /// Searches and deletions run here, so that they delay no authorisation response.
     private let bulkReader: Worker<MessageDatabases>
     /// The writes that wait for a commit, by tenant.

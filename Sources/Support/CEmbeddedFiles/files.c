@@ -41,6 +41,8 @@ static const suanpan_file files[] = {
 #embed "../../../cluster/oversight/rules/large-value.sql"
     NEXT("oversight/rules/merchant-anomaly.sql")
 #embed "../../../cluster/oversight/rules/merchant-anomaly.sql"
+    NEXT("oversight/rules/pass-through.sql")
+#embed "../../../cluster/oversight/rules/pass-through.sql"
     NEXT("oversight/rules/structuring.sql")
 #embed "../../../cluster/oversight/rules/structuring.sql"
     NEXT("oversight/rules/unmatched-refund.sql")
@@ -67,6 +69,8 @@ static const suanpan_file files[] = {
 #embed "../../../cluster/oversight/reports/success.sql"
     NEXT("oversight/trace.sql")
 #embed "../../../cluster/oversight/trace.sql"
+    NEXT("oversight/views/verified.sql")
+#embed "../../../cluster/oversight/views/verified.sql"
     NEXT("oversight/views/spark.sql")
 #embed "../../../cluster/oversight/views/spark.sql"
     NEXT("scenarios/all-cities-lost.yaml")
@@ -187,6 +191,8 @@ static const suanpan_file files[] = {
 #embed "../../../cluster/scenarios/two-disks-lost.yaml"
     NEXT("systemd/suanpan-backup.service")
 #embed "../../../cluster/systemd/suanpan-backup.service"
+    NEXT("systemd/suanpan-export.service")
+#embed "../../../cluster/systemd/suanpan-export.service"
     NEXT("systemd/suanpan-gateway.service")
 #embed "../../../cluster/systemd/suanpan-gateway.service"
     NEXT("systemd/suanpan-node@.service")

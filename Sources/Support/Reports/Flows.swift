@@ -23,7 +23,7 @@ package struct Flows {
     /// The size and spacing of the boxes, in pixels.
     private static let width = 172
     private static let height = 52
-    private static let gap = 44
+    private static let gap = 88
     private static let pitch = 60
     private static let mostRows = 7
 
@@ -92,15 +92,18 @@ package struct Flows {
         let lines: [Markup] = sums.filter { $0.key.count == 2 }.map { ends, weight in
             let from = ends[0]
             let to = ends[1]
-            let bend = Self.gap / 2
-            let x = from.x + Self.width
-            let y = from.y + Self.height / 2
-            let end = to.y + Self.height / 2
+            // A line to the left joins the edges that face each other, below the line to the right.
+            let goesLeft = to.x < from.x
+            let bend = goesLeft ? -Self.gap / 2 : Self.gap / 2
+            let level = goesLeft ? Self.height - 9 : Self.height / 2
+            let x = from.x + (goesLeft ? 0 : Self.width)
+            let y = from.y + level
+            let end = Corner(x: to.x + (goesLeft ? Self.width : 0), y: to.y + level)
             let look = to.x > from.x ? "blue" : "still"
             let width = 1 + 15 * weight / heaviest
             return """
                 <path class='link \(look)' style='stroke-width: \(width)' \
-                d='M\(x) \(y)C\(x + bend) \(y) \(to.x - bend) \(end) \(to.x) \(end)'>\
+                d='M\(x) \(y)C\(x + bend) \(y) \(end.x - bend) \(end.y) \(end.x) \(end.y)'>\
                 <title>\(text(weight))</title></path>\n
                 """
         }

@@ -52,3 +52,13 @@ package struct Fixed: CustomStringConvertible {
         description = DecimalAmount.text(UInt128(units), places: places)
     }
 }
+
+extension UInt64 {
+    /// An account's token, as every command and file writes it: 0x and 16 hexadecimal digits.
+    package var tokenText: String { "0x" + zeroPadded(16, radix: 16) }
+
+    package init?(tokenText text: String) {
+        guard text.hasPrefix("0x"), text.count == 18, text.dropFirst(2).allSatisfy(\.isHexDigit) else { return nil }
+        self.init(text.dropFirst(2), radix: 16)
+    }
+}

@@ -39,9 +39,12 @@ package struct PaymentLines: Sendable {
         case .resumption(let resumption):
             append("  resumed by ")
             ids.append(resumption.successor, to: &bytes)
+        case .bill: append("  bill of \(payment.money)")
+        case .claim(.closing): append("  bill closed")
         case .claim(let claim):
             append("  bill claimed for ")
             ids.append(claim.payment, to: &bytes)
+        case .notice(let notice): append("  notice \(notice.subject) to \(notice.recipient)")
         case .deposit: append("  deposit of \(payment.money)")
         case .withdrawal: append("  withdrawal of \(payment.money)")
         default: append("  \(payment.money) to ", UInt64(payment.creditor.rawValue))

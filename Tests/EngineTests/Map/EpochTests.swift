@@ -167,6 +167,16 @@ struct EpochTests {
         }
         #expect(refusals == [nil, .wrongCluster])
         #expect(scenario.recover(isForced: true) == .refused(.otherHistory(Self.three, other)))
+
+        // Without its map, the disk still knows its history.
+        cluster.kill(Self.three)
+        left.delete(.map)
+        cluster.start(Self.three)
+        cluster.run(milliseconds: 3_000)
+        #expect(scenario.machine(3).engine == nil && left.map == nil)
+        images[2].delete(.map)
+        start(on: images)
+        cluster.expect(scenario.machine(3).engine?.map.lineage.newest == real)
     }
 
     @Test("copies the runs of a replica that it leaves out, before that one is removed")

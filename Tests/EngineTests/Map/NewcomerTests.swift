@@ -85,6 +85,8 @@ struct NewcomerTests {
         if diskReturns {
             cluster.kill(empty.node)
             empty.disk = disk
+            // The founders of a test cluster get no file with the first map.
+            disk.put(.map, MapFile(cluster.firstMap).encoded)
         }
         cluster.start(diskReturns ? empty.node : nodes[1])
         try scenario.awaitVotes(of: empty)
@@ -101,6 +103,7 @@ struct NewcomerTests {
         try scenario.awaitRest()
         cluster.kill(machine.node)
         machine.disk = disk
+        disk.put(.map, MapFile(cluster.firstMap).encoded)
         cluster.start(machine.node)
         #expect(try scenario.pay(1...1)[0].1.outcome == .accepted)
         cluster.run(milliseconds: 2_000)
@@ -115,7 +118,12 @@ struct NewcomerTests {
         let machine = scenario.machine(3)
         try scenario.perform(.deadAfter(seconds: 50))
         machine.startsAsNewcomer = true
+        let saved = machine.disk.bytes(.map)
         machine.disk.put(.map, [1, 2, 3])
+        machine.disk.put(.epoch, [])
+        scenario.restart(machine)
+        #expect(machine.fatal?.isConfiguration == true && machine.fatal?.text.contains("'epoch'") == true)
+        machine.disk.put(.epoch, saved)
         scenario.restart(machine)
         try scenario.awaitVotes(of: machine)
         #expect(machine.replica == ReplicaID(3) && machine.disk.map?.number == 2)

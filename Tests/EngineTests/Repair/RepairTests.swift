@@ -328,7 +328,7 @@ final class TestPeer {
     }
 
     /// Sends a `NodeNotice` with an empty replica of shard 1. Before that, the node takes no entries from this peer.
-    func sendNotice(schema: UInt16 = 15) {
+    func sendNotice(schema: UInt16 = 16) {
         var notice = WireWriter()
         func zeros(_ count: Int) { notice.bytes += repeatElement(0, count: count) }
         notice.u8(0)

@@ -48,5 +48,7 @@ struct ScrubTests {
         runs.cluster.run(milliseconds: 30_000)
         #expect((2...6).contains(try #require(machine.engine).scrubber.progress.finished))
         #expect(machine.disk.map == machine.engine?.map)
+        machine.disk.flip(.epoch, at: 30)
+        runs.cluster.expect(machine.disk.bytes(.epoch) == machine.disk.bytes(.map), within: 30_000)
     }
 }

@@ -170,7 +170,16 @@ struct ModelLedger {
         if !openDays.contains(record.id.day) { return record.id.day <= newestDay ? .dayClosed : .dayNotOpen }
         if record.act?.isEnd == true { return .notReserved }
         if record.kind == .queryOrVoid { return .voided }
-        if record.kind == .claim { return .noted }
+        if record.kind == .bill || record.claim == .closing { return .noted }
+        if let claim = record.claim {
+            let id = claim.payment
+            let payment = Instruction(
+                id: id, kind: InstructionKind(rawValue: claim.kindCode)!, amount: 1, currency: 0,
+                creditor: record.id.debtor)
+            let areKnown = [id.debtor, id.instructing, payment.creditor].allSatisfy { participants[$0] != nil }
+            let isPayable = openDays.contains(id.day) && id.day.start(offsetMinutes: 480) <= time
+            return areKnown && isPayable && missingRight(of: payment) == nil ? .noted : .notReserved
+        }
         if record.kind == .inquiry { return .notReserved }
         if record.kind == .note {
             let failed = seen[record.id.day]?[fingerprint(record.id.payment)]?.outcome ?? .reserved

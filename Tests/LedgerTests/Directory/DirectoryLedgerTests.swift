@@ -171,7 +171,9 @@ struct DirectoryLedgerTests {
         let ofProfiles: [DirectoryError] = [
             .invalidProfile, .unknownParticipant, .identifierTaken, .tooManyIdentifiers,
         ]
-        let rest = Set(DirectoryError.allCases).subtracting(reached).subtracting(ofProfiles)
+        // The `MerchantTests` of ledger and engine reach these.
+        let ofAcquirers: [DirectoryError] = [.notOwnMerchant, .merchantSuspended, .acquirerSuspended, .tooManyChanges]
+        let rest = Set(DirectoryError.allCases).subtracting(reached).subtracting(ofProfiles + ofAcquirers)
         #expect(rest == [.tooManyParticipants, .tooManyPermissions, .tooManyMerchants, .tooManyBlocks])
     }
 

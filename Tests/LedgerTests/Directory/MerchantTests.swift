@@ -57,6 +57,32 @@ struct MerchantTests {
         #expect(driver.ledger.encodeState() == state && list(driver).items.count == model.count)
     }
 
+    @Test("are changed by their own acquirer only, within its numbers, and not while they are suspended")
+    func ownMerchants() {
+        let driver = DirectoryDriver()
+        var suspended = bank(3)
+        suspended.status = .suspended
+        driver.apply([[bank(1), bank(2), suspended].map { .participant($0) }])
+        let known = [merchant(7), merchant(8, status: .suspended), merchant(9, of: 2), merchant(1_000_005, of: 2)]
+        driver.apply([known.map { .merchant($0) }])
+        var withoutAccount = merchant(7)
+        withoutAccount.account = 0
+        let refused: [(Merchant, DirectoryError)] = [
+            (merchant(9), .notOwnMerchant), (merchant(1_000_005), .notOwnMerchant), (merchant(10), .notOwnMerchant),
+            (merchant(2_000_001), .notOwnMerchant), (merchant(1_000_000), .notOwnMerchant),
+            (merchant(1_001_001), .notOwnMerchant), (merchant(8), .merchantSuspended),
+            (merchant(8, status: .closed), .merchantSuspended), (merchant(7, status: .suspended), .merchantSuspended),
+            (merchant(3_000_001, of: 3), .acquirerSuspended), (merchant(4_000_001, of: 4), .unknownAcquirer),
+            (merchant(7, name: ""), .invalidMerchant), (withoutAccount, .invalidMerchant),
+        ]
+        for (one, error) in refused { #expect(driver.apply([.ownMerchant(one)]).failures.map(\.error) == [error]) }
+        #expect(list(driver).items == known.map { .merchant($0) })
+        for one in [merchant(1_001_000), merchant(1_000_001), merchant(7, status: .closed), merchant(7, name: "Tea")] {
+            #expect(driver.apply([.ownMerchant(one)]).failures.isEmpty)
+            #expect(list(driver, after: one.id.rawValue - 1, atMost: 1).items == [.merchant(one)])
+        }
+    }
+
     @Test("have room for 100,000")
     func room() {
         let driver = DirectoryDriver()

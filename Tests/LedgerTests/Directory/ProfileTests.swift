@@ -64,6 +64,31 @@ struct ProfileTests {
         #expect(errors(Self.profile(2), profile) == [.invalidProfile] && list().items.isEmpty)
     }
 
+    @Test("have a code prefix that no other participant ever gets, in any currency")
+    func codePrefixes() throws {
+        func wallet(_ id: UInt32, _ prefix: String) -> ParticipantProfile {
+            ParticipantProfile(participant: ParticipantID(id), name: "Wallet", codePrefix: prefix)
+        }
+        for prefix in ["1", "09", "100", "1A", "+1"] { #expect(errors(wallet(1, prefix)) == [.invalidProfile]) }
+        #expect(errors(wallet(1, "10"), wallet(2, "10")) == [.identifierTaken])
+        #expect(errors(wallet(1, "10"), wallet(1, "99"), wallet(2, "25"), wallet(3, "")).isEmpty)
+        try restart()
+        #expect(errors(wallet(3, "10"), wallet(4, "25")) == [.identifierTaken, .identifierTaken])
+        let wallets = driver.ledger.list(DirectoryListRequest(.wallets)).items
+        #expect(wallets == [.profile(wallet(2, "25")), .profile(wallet(1, "99"))])
+    }
+
+    @Test(
+        "have only a plain HTTPS address for repairs",
+        arguments: [
+            "http://a.example", "javascript:a()", "https://", "https://a.example@b.example", "https://a b",
+            "https://ä.example", "https://" + String(repeating: "a", count: 193),
+        ])
+    func repairURL(wrong: String) {
+        let profile = ParticipantProfile(participant: ParticipantID(1), name: "Bank", repairURL: wrong)
+        #expect(profile.error == .repairURL && errors(profile) == [.invalidProfile])
+    }
+
     @Test("need their participant, which may come earlier in the same command")
     func participant() {
         #expect(errors(Self.profile(9)) == [.unknownParticipant])
@@ -96,12 +121,12 @@ struct ProfileTests {
         let name = String(repeating: "𠀀", count: Limits.profileName)
         let changes = (UInt32(1_000)..<2_500).flatMap { id -> [DirectoryChange] in
             let member = String(repeating: "0", count: 31) + "\(id)"
-            return [
-                .participant(bank(id)), .profile(Self.profile(id, name: name, bic: "\(id)CNBJ001", "CNAPS", member)),
-            ]
+            var profile = Self.profile(id, name: name, bic: "\(id)CNBJ001", "CNAPS", member)
+            profile.repairURL = "https://" + String(repeating: "a", count: Limits.repairURL - 8)
+            return [.participant(bank(id)), .profile(profile)]
         }
         let requests = DirectoryChangeRequest.requests(for: changes)
-        #expect(requests.flatMap(\.changes) == changes && requests.count == 8)
+        #expect(requests.flatMap(\.changes) == changes && requests.count == 10)
         for request in requests { #expect(driver.apply(request.changes).failures.isEmpty) }
         var writer = WireWriter(reserving: 0)
         list().encode(into: &writer)

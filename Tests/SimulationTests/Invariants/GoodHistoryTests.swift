@@ -12,7 +12,8 @@ struct GoodHistoryTests {
     private static let unused = [
         "ServedDuringFaults", "NotifiedPayments", "EqualReports", "NetPositions", "ClosedWindows", "PrefundedOnly",
         "SettledOnce", "MoneyAtCentralBank", "OnlyPartiesLearn", "IdentifiersStay", "BlocksHold", "EqualRuns",
-        "KeptEntries", "OneHistory", "RecoveryMakesNoMoney", "RefundsWithinPayment", "PaidOnce", "BillPaidOnce",
+        "KeptEntries", "OneHistory", "RecoveryMakesNoMoney", "RecalledByPayer",
+        "RefundsWithinPayment", "PaidOnce", "BillPaidOnce",
     ]
 
     private func expectValid(

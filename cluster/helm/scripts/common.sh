@@ -73,6 +73,7 @@ publish_others() {
     local shared=("$SUANPAN_DIR"/{gateway.yaml,rates.csv} "$keys"/{ca.pem,revoked.pem,account.key} "$keys"/gateway-*)
     publish gateway "${shared[@]}"
     publish backup "$keys"/{ca,revoked}.pem "$keys"/backup.{pem,key}
+    publish export "$keys"/{ca,revoked}.pem "$keys"/regulator.{pem,key}
     # A Secret has no room for thousands of real participants.
     [ "$(fixed demo.enabled)" = false ] || shared+=("$keys"/participant-*.{pem,key})
     publish operator "${shared[@]}" "$keys"/{ca,new-ca}.key "$keys"/{operator,regulator,backup}.{pem,key}

@@ -1,18 +1,16 @@
 -- Similar amounts go round a ring of accounts that are no merchants'. Each account of the ring gets an alert.
 -- Figure: the number of hops.
+-- Needs history.
 WITH RECURSIVE thresholds AS (
-    SELECT 3 AS fewest_hops,
-           12 AS most_hops,
+    SELECT 2 AS fewest_hops,
+           12 AS most_hops,  -- below 100
            5 AS period_days,
            25 AS percent_apart,  -- of the larger amount, from one hop to the next
            50 AS busiest  -- an account with more transfers in a day, in or out, is a hub and is left out
 ),
-transfers AS (
-    SELECT * FROM payments WHERE merchant = 0 AND kind <> 'refund' AND debtor_account <> 0 AND creditor_account <> 0
-),
 relays AS (
-    SELECT debtor AS participant, debtor_account AS account FROM transfers
-    INTERSECT SELECT creditor, creditor_account FROM transfers
+    SELECT debtor AS participant, debtor_account AS account FROM payments
+    INTERSECT SELECT creditor, creditor_account FROM payments
 ),
 counted AS (
     SELECT id, day, time, debtor, debtor_account, creditor, creditor_account, amount, currency,
@@ -21,6 +19,7 @@ counted AS (
     FROM transfers
     SEMI JOIN relays a ON a.participant = debtor AND a.account = debtor_account
     SEMI JOIN relays b ON b.participant = creditor AND b.account = creditor_account
+    WHERE NOT to_merchant
 ),
 hops AS (SELECT * FROM counted WHERE greatest(debits, credits) <= (SELECT busiest FROM thresholds)),
 -- A payment is followed by one other only. So the work grows with the payments, and not with the paths.
@@ -34,19 +33,21 @@ choices AS (
       AND abs(b.amount - a.amount) * 100 <= greatest(a.amount, b.amount) * percent_apart
 ),
 successors AS (SELECT * FROM choices WHERE choice = 1),
+-- A walk carries its path, because Spark repeats the whole recursion for each mention of `walks`.
 walks AS (
-    SELECT id AS origin, debtor AS home, debtor_account AS home_account, 1 AS hop, false AS is_home, id, day, debtor,
-           debtor_account, currency
+    SELECT debtor AS home, debtor_account AS home_account, 1 AS hop, false AS is_home, id, id AS path,
+           day AS first_day, day AS last_day
     FROM hops WHERE id IN (SELECT previous FROM successors)
     UNION ALL
-    SELECT origin, home, home_account, hop + 1, s.creditor = home AND s.creditor_account = home_account, s.id, s.day,
-           s.debtor, s.debtor_account, s.currency
+    SELECT home, home_account, hop + 1, s.creditor = home AND s.creditor_account = home_account, s.id,
+           path || ' ' || s.id, least(first_day, s.day), greatest(last_day, s.day)
     FROM walks w JOIN successors s ON s.previous = w.id CROSS JOIN thresholds WHERE NOT is_home AND hop < most_hops
 ),
 rings AS (
-    SELECT origin, max(hop) AS figure, max(day) AS last_day FROM walks CROSS JOIN thresholds
-    GROUP BY origin, fewest_hops, period_days
-    HAVING bool_or(is_home) AND max(hop) >= fewest_hops AND max(day) < min(day) + period_days
-)
-SELECT last_day AS day, a.debtor AS participant, a.debtor_account AS account, a.currency, figure, b.id AS payment
-FROM rings JOIN walks a USING (origin) JOIN walks b USING (origin)
+    SELECT path, hop, last_day FROM walks CROSS JOIN thresholds
+    WHERE is_home AND hop >= fewest_hops AND last_day < first_day + period_days
+),
+places AS (SELECT CAST(n AS INTEGER) AS n FROM range(1, 100) t(n))
+SELECT last_day AS day, debtor AS participant, debtor_account AS account, currency, hop AS figure,
+       split_part(path, ' ', b.n) AS payment
+FROM rings JOIN places a ON a.n <= hop JOIN hops ON id = split_part(path, ' ', a.n) JOIN places b ON b.n <= hop

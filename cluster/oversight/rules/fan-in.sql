@@ -1,31 +1,32 @@
 -- A mule: many accounts pay one that is no merchant's, and the money leaves again.
--- Figure: the number of payers.
+-- Figure: the number of payers. Each payment that names no payer's account counts as another payer.
 WITH thresholds AS (
     SELECT 8 AS fewest_payers,
-           5 AS period_days,  -- business days, with that of the alert
+           5 AS period_days,  -- with the day of the alert
            50 AS percent_passed_on
 ),
 candidates AS (
     SELECT creditor, creditor_account FROM payments
-    WHERE merchant = 0 AND kind <> 'refund' AND creditor_account <> 0
     GROUP BY creditor, creditor_account HAVING count(*) >= (SELECT fewest_payers FROM thresholds)
 ),
+debits AS (
+    SELECT t.* FROM transfers t
+    SEMI JOIN candidates c ON t.debtor = c.creditor AND t.debtor_account = c.creditor_account
+),
 moves AS (
-    SELECT creditor AS participant, creditor_account AS account, debtor, debtor_account, day, time, amount, currency,
-           id, true AS is_credit
-    FROM payments JOIN candidates USING (creditor, creditor_account) WHERE merchant = 0 AND kind <> 'refund'
+    SELECT creditor AS participant, creditor_account AS account, day, time, amount, currency, id, true AS is_credit,
+           CASE WHEN debtor_account = 0 THEN id ELSE concat_ws(' ', debtor, debtor_account) END AS payer
+    FROM transfers t SEMI JOIN debits d ON d.debtor = t.creditor AND d.debtor_account = t.creditor_account
+    WHERE NOT to_merchant
     UNION ALL
-    SELECT debtor, debtor_account, debtor, debtor_account, day, time, amount, currency, id, false
-    FROM payments p JOIN candidates c ON p.debtor = c.creditor AND p.debtor_account = c.creditor_account
-    WHERE kind <> 'refund'
+    SELECT debtor, debtor_account, day, time, amount, currency, id, false, NULL FROM debits
 ),
 periods AS (
     SELECT DISTINCT participant, account, day - period_days + 1 AS first_day, day AS last_day
     FROM moves CROSS JOIN thresholds
 ),
 fans AS (
-    SELECT participant, account, last_day, count(DISTINCT (debtor, debtor_account)) AS figure,
-           sum(amount) AS received, min(time) AS since
+    SELECT participant, account, last_day, count(DISTINCT payer) AS figure, sum(amount) AS received, min(time) AS since
     FROM periods JOIN moves USING (participant, account) WHERE is_credit AND day BETWEEN first_day AND last_day
     GROUP BY participant, account, last_day
 ),

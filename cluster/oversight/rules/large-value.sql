@@ -1,20 +1,21 @@
 -- An account pays or gets a large sum in a day. The takings of merchants are left to merchant-anomaly.
 -- Figure: the sum, in minor units.
+-- Needs history.
 WITH thresholds AS (
     SELECT 50000000 AS daily_sum  -- minor units
 ),
 paid AS (
     SELECT debtor, debtor_account, day, sum(amount) AS figure
-    FROM payments WHERE debtor_account <> 0
+    FROM transfers
     GROUP BY debtor, debtor_account, day HAVING sum(amount) >= (SELECT daily_sum FROM thresholds)
 ),
 received AS (
     SELECT creditor, creditor_account, day, sum(amount) AS figure
-    FROM payments WHERE creditor_account <> 0 AND merchant = 0
+    FROM transfers WHERE NOT to_merchant
     GROUP BY creditor, creditor_account, day HAVING sum(amount) >= (SELECT daily_sum FROM thresholds)
 )
 SELECT day, debtor AS participant, debtor_account AS account, currency, figure, id AS payment
-FROM payments JOIN paid USING (debtor, debtor_account, day)
+FROM transfers JOIN paid USING (debtor, debtor_account, day)
 UNION ALL
 SELECT day, creditor, creditor_account, currency, figure, id
-FROM payments JOIN received USING (creditor, creditor_account, day) WHERE merchant = 0
+FROM transfers JOIN received USING (creditor, creditor_account, day) WHERE NOT to_merchant

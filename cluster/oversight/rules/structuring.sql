@@ -8,8 +8,8 @@ WITH thresholds AS (
 just_below AS (
     SELECT day, debtor AS participant, debtor_account AS account, currency, id AS payment,
            count(*) OVER (PARTITION BY debtor, debtor_account, day) AS figure
-    FROM payments
-    WHERE debtor_account <> 0 AND amount < (SELECT reporting_limit FROM thresholds)
+    FROM transfers
+    WHERE amount < (SELECT reporting_limit FROM thresholds)
       AND amount >= (SELECT reporting_limit - reporting_limit / 100 * percent_below FROM thresholds)
 )
 SELECT * FROM just_below WHERE figure >= (SELECT fewest_payments FROM thresholds)

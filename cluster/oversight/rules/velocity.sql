@@ -1,27 +1,36 @@
--- An account pays many times within minutes. Payouts and refunds come in batches, and do not count.
--- Figure: the number of payments in the day's first such period.
+-- An account pays many times within minutes. Regular payments, such as wages, do not count: the last payment to the
+-- same payee was before yesterday, and at least half as large.
+-- Figure: the number of payments in all such periods of the day.
 WITH thresholds AS (
     SELECT 20 AS fewest_payments,
            INTERVAL '10' MINUTE AS period
 ),
 candidates AS (
-    SELECT debtor, debtor_account FROM payments WHERE kind NOT IN ('payout', 'refund') AND debtor_account <> 0
+    SELECT debtor, debtor_account FROM payments
     GROUP BY debtor, debtor_account HAVING count(*) >= (SELECT fewest_payments FROM thresholds)
+),
+compared AS (
+    SELECT *, day > lag(day) OVER pair + 1 AND amount <= 2 * lag(amount) OVER pair AS is_regular
+    FROM transfers JOIN candidates USING (debtor, debtor_account)
+    WINDOW pair AS (PARTITION BY debtor, debtor_account, creditor, creditor_account ORDER BY time, id)
 ),
 numbered AS (
     SELECT debtor AS participant, debtor_account AS account, day, time, currency, id,
            row_number() OVER (PARTITION BY debtor, debtor_account ORDER BY time, id) AS n
-    FROM payments JOIN candidates USING (debtor, debtor_account) WHERE kind NOT IN ('payout', 'refund')
+    FROM compared WHERE is_regular IS NOT TRUE
 ),
 starts AS (
-    SELECT participant, account, time AS since, time + period AS until, n + fewest_payments - 1 AS n
+    SELECT participant, account, n AS first_n, time + period AS until, n + fewest_payments - 1 AS n
     FROM numbered CROSS JOIN thresholds
 ),
 bursts AS (
-    SELECT participant, account, day AS last_day, min(since) AS since, min(until) AS until
+    SELECT participant, account, first_n AS n, until
     FROM starts JOIN numbered USING (participant, account, n) WHERE time <= until
-    GROUP BY participant, account, day
+),
+covered AS (
+    SELECT *, max(until) OVER (PARTITION BY participant, account ORDER BY n) AS burst_end
+    FROM numbered LEFT JOIN bursts USING (participant, account, n)
 )
-SELECT last_day AS day, participant, account, currency, id AS payment,
-       count(*) OVER (PARTITION BY participant, account, last_day) AS figure
-FROM bursts JOIN numbered USING (participant, account) WHERE time BETWEEN since AND until
+SELECT day, participant, account, currency, id AS payment,
+       count(*) OVER (PARTITION BY participant, account, day) AS figure
+FROM covered WHERE time <= burst_end

@@ -1,4 +1,4 @@
--- What SQL sees of an archive. Each variable lists the files of the complete windows.
+-- What SQL sees of an archive. Each variable lists the files that a query may read.
 -- docs/reference/archive.md describes the columns.
 
 CREATE VIEW outcomes AS
@@ -17,3 +17,7 @@ CREATE VIEW reports AS FROM read_parquet(getvariable('reports'), hive_partitioni
 CREATE VIEW positions AS FROM read_parquet(getvariable('positions'), hive_partitioning = false);
 CREATE VIEW participants AS FROM read_parquet(getvariable('participants'), hive_partitioning = false);
 CREATE VIEW merchants AS FROM read_parquet(getvariable('merchants'), hive_partitioning = false);
+
+-- A column has a token as a signed number. Everywhere else, it is written as 0x and 16 hexadecimal digits.
+CREATE MACRO token_text(number) AS '0x' || lpad(lower(hex(number::BIGINT)), 16, '0');
+CREATE MACRO token(digits) AS digits::UBIGINT::BIT::BIGINT;

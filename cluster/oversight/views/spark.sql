@@ -1,4 +1,4 @@
--- What Spark sees of an archive: the same as in duckdb.sql. Each variable is a glob of the complete windows' files.
+-- What Spark sees of an archive: the same as in duckdb.sql. Each variable is a glob of the files to read.
 
 CREATE TEMPORARY VIEW outcome_files USING parquet OPTIONS (path ${outcomes});
 CREATE TEMPORARY VIEW outcomes AS

@@ -1,9 +1,8 @@
 import ArgumentParser
-import SuanpanAdmin
+import NIOHTTP1
 import SuanpanClearingModel
 import SuanpanCommandSupport
-import SuanpanSimulatedBanks
-import SuanpanSupervisor
+import SuanpanGatewayModel
 import SuanpanText
 import SuanpanWorkspace
 
@@ -11,150 +10,95 @@ struct AgreementCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "agreement", abstract: "Manage the agreements (mandates) by which an institution debits a payer.",
         discussion: """
-            The payer's bank keeps the agreements, and checks them when it authorises a debit. Here the banks are \
-            simulated.
+            Each command calls a gateway with the key of one participant, which must be its member.
 
-            Example:
-              suanpan agreement show
+            Examples:
+              suanpan gateway add 16
+              suanpan agreement show --as 16
             """,
-        subcommands: [
-            AgreementSign.self, AgreementSuspend.self, AgreementReinstate.self, AgreementRescind.self,
-            AgreementShow.self,
-        ])
-}
-
-struct AgreementSuspend: ParsableCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "suspend", abstract: "Suspend an agreement: the bank declines its debits for now.",
-        discussion: AgreementChoice.examples(of: "suspend"))
-    @OptionGroup var choice: AgreementChoice
-
-    func run() throws { try choice.change(to: .suspended) }
-}
-
-struct AgreementReinstate: ParsableCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "reinstate", abstract: "End the suspension of an agreement.",
-        discussion: AgreementChoice.examples(of: "reinstate"))
-
-    @OptionGroup var choice: AgreementChoice
-
-    func run() throws { try choice.change(to: .active) }
-}
-
-struct AgreementRescind: ParsableCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "rescind", abstract: "End an agreement for ever.",
-        discussion: AgreementChoice.examples(of: "rescind"))
-    @OptionGroup var choice: AgreementChoice
-
-    func run() throws { try choice.change(to: .rescinded) }
+        subcommands: [AgreementSign.self, AgreementShow.self, AgreementEnd.self])
 }
 
 struct AgreementShow: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "show", abstract: "Show the agreements that the banks keep, or one of them.",
+        commandName: "show", abstract: "Show the agreements of a bank or an institution.",
         discussion: """
-            'signing' means that the bank has approved the signing, and does not know its outcome yet.
-
             Example:
-              suanpan agreement show
+              suanpan agreement show --as 3001
             """)
-    private static let shown = 50
 
-    @OptionGroup var location: WorkspaceOptions
-    @Argument(help: "The agreement's number. Default: all agreements.") var number: UInt64?
-    @OptionGroup var output: OutputOptions
-
-    private struct Row: Encodable {
-        let number, account, maximumAmount: UInt64
-        let bank, institution: ParticipantID
-        let validUntil: String?
-        let status, signing: String
-    }
+    @Option(name: .customLong("as"), help: "The bank or the institution: an id, name, BIC or member id.")
+    var party = ParticipantOption.first
+    @Option(help: GatewayClient.addressHelp) var gateway: String?
+    @OptionGroup var options: PaymentOptions
 
     func run() async throws {
-        let book = try AgreementBook(in: location.workspace)
-        let rows = try (number.map { [try book.get($0)] } ?? book.all()).map {
-            Row(
-                number: $0.number, account: $0.account, maximumAmount: $0.maximumAmount, bank: $0.signing.debtor,
-                institution: $0.signing.instructing,
-                validUntil: $0.validUntil == .none ? nil : $0.validUntil.compactText,
-                status: $0.status.rawValue, signing: "\($0.signing)")
+        let party = try await party.id(in: options.workspace, flag: "--as")
+        let gateway = try GatewayClient(as: party, options, address: gateway)
+        defer { gateway.close() }
+        let path = "/v1/agreements?participant=\(party)"
+        var page = try await JSON.decode(AgreementPage.self, from: gateway.call(.GET, path))
+        var rows = page.agreements
+        while options.output.json, let next = page.next {
+            page = try await JSON.decode(AgreementPage.self, from: gateway.call(.GET, "\(path)&after=\(next)"))
+            rows += page.agreements
         }
-        let text = output.json ? "" : await text(rows)
-        output.render(rows, text: text)
+        let cells = rows.map { [$0.id, maximum(of: $0), $0.validUntil ?? "-", $0.status] }
+        let table = Table(["bank-institution-number", "maximum", "until", "status"], rows: cells, right: [1])
+        options.output.render(rows, text: table.text + (page.next == nil ? "" : "\n… --json shows all"))
     }
 
-    private func text(_ rows: [Row]) async -> String {
-        let shown = rows.prefix(Self.shown)
-        // While the cluster is down, there are no currencies and no names. But the agreements are in a file.
-        let client = try? location.workspace.admin.asRegulator(timeout: .seconds(2))
-        defer { client?.close() }
-        let participants = (try? await client?.allParticipants()) ?? []
-        let names = await ParticipantNames(of: shown.map(\.bank), in: location.workspace)
-        func maximum(_ row: Row) -> String {
-            if row.maximumAmount == 0 { return "-" }
-            return participants.first { $0.id == row.bank }.map { "\(Money(row.maximumAmount, currency: $0.currency))" }
-                ?? "\(row.maximumAmount.grouped) minor units"
-        }
-        let cells = shown.map {
-            ["\($0.number)", names.label($0.bank), "\($0.institution)", maximum($0), $0.validUntil ?? "-", $0.status]
-        }
-        let header = ["number", "bank", "institution", "maximum", "until", "status"]
-        let rest = rows.count - shown.count
-        return Table(header, rows: cells, right: [3], left: [1]).shortening(column: 1).text
-            + (rest > 0 ? "\n… and \(rest) more; --json shows all" : "")
+    private func maximum(of row: AgreementPage.Row) -> String {
+        guard let amount = row.maximumAmount.flatMap({ UInt64($0) }), let currency = CurrencyCode(text: row.currency)
+        else { return "-" }
+        return "\(Money(amount, currency: currency.number))"
     }
 }
 
-/// An agreement that the user has chosen by its number.
-struct AgreementChoice: ParsableArguments {
-    @OptionGroup var location: WorkspaceOptions
-    @Argument(help: "The agreement's number, as 'suanpan agreement show' has it.") var number: UInt64
-    @OptionGroup var output: OutputOptions
+struct AgreementEnd: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "end", abstract: "End an agreement for ever, as its institution or its bank.",
+        discussion: """
+            The other side gets a notice, and gateways refuse new debits under the agreement. It does no harm to run \
+            the command twice.
 
-    private struct Result: Output {
-        let agreement: UInt64
-        let status: String
+            Examples:
+              suanpan gateway add 16
+              suanpan agreement sign --debtor 17 --account 42 --instructing 16
+              suanpan agreement end $(suanpan agreement show --as 16 | awk 'END{print $1}')
+            """)
 
-        var text: String { "agreement \(agreement) is \(status)" }
-    }
+    @Argument(help: "BANK-INSTITUTION-NUMBER, as 'suanpan agreement show' has it.") var agreement: String
+    @Option(name: .customLong("as"), help: "The side that ends it (default: the institution).")
+    var party: ParticipantOption?
+    @Option(help: GatewayClient.addressHelp) var gateway: String?
+    @OptionGroup var options: PaymentOptions
 
-    static func examples(of command: String) -> String {
-        """
-        Examples:
-          suanpan agreement sign --debtor 17
-          suanpan agreement \(command) $(suanpan agreement show | awk 'END {print $1}')
-        """
-    }
+    private struct Sent: Decodable { let status: String }
 
-    func change(to status: Agreement.Status) throws {
-        let book = try AgreementBook(in: location.workspace)
-        let agreement = try book.get(number)
-        guard agreement.status != .rescinded || status == .rescinded else {
-            throw Failure(.notAllowed, "agreement \(number) is rescinded for ever: the payer can sign a new one")
+    func run() async throws {
+        guard let ended = AgreementID(agreement) else {
+            throw Failure.usage("'\(agreement)' is no agreement: give BANK-INSTITUTION-NUMBER, as in 17-1-78")
         }
-        guard agreement.status != .signing else {
-            throw Failure(
-                .notAllowed,
-                "the bank does not know yet whether agreement \(number) was signed. When the bank runs, it queries the "
-                    + "cluster once a second: then run the command again")
+        let party = try await party?.id(in: options.workspace, flag: "--as") ?? ended.institution
+        let gateway = try GatewayClient(as: party, options, address: gateway)
+        defer { gateway.close() }
+        let id = try await gateway.newID(debtor: party, instructing: party)
+        let bytes = try await gateway.call(.PUT, "/v1/agreement-ends/\(id)", ["ends": agreement])
+        let status = try JSON.decode(Sent.self, from: bytes).status
+        guard status == "sent" else {
+            throw Failure(.outcomeUnknown, "the notice \(id) is \(status): run the command again")
         }
-        try book.change(agreement, to: status)
-        output.render(Result(agreement: number, status: status.rawValue))
+        options.output.render(["id": "\(ended)", "status": "ended"], text: "agreement \(ended) has ended")
     }
 }
 
-extension AgreementBook {
-    /// The agreements that the simulated banks of a cluster keep.
-    convenience init(in workspace: Workspace) throws {
-        guard workspace.hasCluster else { throw Failure.noCluster(workspace: workspace.root) }
-        try self.init(path: workspace.agreementFile)
-    }
+extension GatewayClient {
+    private struct Today: Decodable { let day: String }
 
-    func get(_ number: UInt64) throws -> Agreement {
-        if let agreement = try find(number) { return agreement }
-        throw Failure(.notFound, "the banks keep no agreement \(number): 'suanpan agreement show' shows all of them")
+    /// An id with the gateway's business day and a random reference.
+    func newID(debtor: ParticipantID, instructing: ParticipantID) async throws -> String {
+        let day = try await JSON.decode(Today.self, from: call(.GET, "/v1/caller")).day
+        return "\(debtor)-\(instructing)-\(day)-\(UInt64.random(in: 1..<1 << 47))"
     }
 }

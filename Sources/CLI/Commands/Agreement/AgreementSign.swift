@@ -1,67 +1,92 @@
 import ArgumentParser
+import NIOHTTP1
 import SuanpanClearingModel
 import SuanpanCommandSupport
 import SuanpanGatewayModel
 import SuanpanText
-import SuanpanWorkload
 
 struct AgreementSign: PaymentRetry {
     static let configuration = CommandConfiguration(
         commandName: "sign", abstract: "Sign an agreement and make its first payment, atomically.",
         discussion: """
             The bank responds with the number of the agreement. 'suanpan pay --agreement NUMBER --authorise' debits \
-            the payer under it.
+            the payer under it. With a card network as the debtor, the agreement binds a foreign card.
 
             Exit codes: 0 accepted, 1 rejected or refused, 2 unknown or awaiting authorisation. After 2 or Ctrl-C, run \
             the command again with --id and the id that it has shown. So nobody signs or pays twice.
 
-            Example:
-              suanpan agreement sign --debtor 17 --amount 25.00 --maximum 500.00
+            Examples:
+              suanpan gateway add 16
+              suanpan agreement sign --debtor 17 --account 42 --instructing 16 --amount 5
             """)
     @Option(help: "The payer's bank: an id, name, BIC or member id.") var debtor: ParticipantOption
-    @Option(help: "The payer's account at this bank (default: none, as in 'suanpan pay').")
-    var account: AccountOption?
-    @Option(help: "The institution that may debit: a participant with a certificate in the workspace.")
+    @Option(help: "The payer's account at this bank, or the token of a card.") var account: String
+    @Option(help: "The institution that may debit: a member of the gateway.")
     var instructing = ParticipantOption.first
     @Option(help: "Who gets the first payment (default: the institution).")
     var creditor: ParticipantOption?
     @Option(help: "The first payment, as in 25.00 (default: only sign).") var amount: MoneyOption?
     @Option(help: "The largest amount of a later payment, as in 500.00 (default: no limit).") var maximum: MoneyOption?
     @Option(help: "The last day of the agreement, as in 20271231 (default: it has no end).") var until: BusinessDay?
-    @Option(help: "The ISO 4217 code, as in CNY (default: the debtor's currency).") var currency: CurrencyOption?
     @Option(help: "To try again: the id of the signing, as the first try has shown it.") var id: PaymentID?
-    @Option(in: DurationOption.waits, help: "How long to wait for the bank's response, as in 5s.")
-    var wait = DurationOption(seconds: 10)
+    @Option(help: GatewayClient.addressHelp) var gateway: String?
     @OptionGroup var options: PaymentOptions
 
     var isRepeated: Bool { id != nil }
 
+    private struct Order: Encodable {
+        let amount, maximumAmount, validUntil: String?
+        let currency: String
+        let debtor, creditor: Party
+    }
+
+    private struct Position: Decodable { let currency: String }
+
+    private struct Result: Decodable {
+        let status: String
+        let outcome, agreement, repairUrl: String?
+    }
+
     func run() async throws {
-        let workspace = options.workspace
-        let debtor = try await debtor.id(in: workspace, flag: "--debtor")
-        let institution = try await instructing.id(in: workspace, flag: "--instructing")
-        let creditor = try await creditor?.id(in: workspace, flag: "--creditor") ?? institution
-        let client = try options.client(of: institution)
-        defer { client.close() }
-        let currency = try await options.currency(currency, of: debtor)
-        let amount = try amount?.minorUnits(in: currency) ?? 0
-        let maximum = try maximum?.minorUnits(in: currency, flag: "--maximum") ?? 0
-        let id = try await client.id(given: id, debtor: debtor, instructing: institution)
-        if let until, until < id.day { throw Failure.usage("--until \(until.compactText): this day is over") }
-        var signing = Instruction.sign(
-            id, paying: amount, currency: currency, to: creditor, maximumAmount: maximum, validUntil: until ?? .none,
-            timeout: .tenths(LoadAuthorisations.usualTimeout))
-        signing.debtorAccount = try account?.token(at: debtor, in: workspace) ?? 0
-        let plan = "signing an agreement" + (amount == 0 ? "" : ", and paying \(signing.money)")
-        let report = try await options.payOnce(
-            signing, as: self.id, plan, with: client, isRepeated: isRepeated, wait: wait.duration,
-            hint: "Ctrl-C ends the wait, not the signing")
-        guard report.outcome == .accepted else { return try options.finish(report) }
-        // Only the record of the bank's approval has the number. The outcome is known, so no error may hide it.
-        guard let number = try? await client.payment(id)?.instruction?.agreement else {
-            Terminal.note("'suanpan payment \(id)' has the number of the agreement")
-            return try options.finish(report)
+        let debtor = try await debtor.id(in: options.workspace, flag: "--debtor")
+        let institution = try await instructing.id(in: options.workspace, flag: "--instructing")
+        if let id, id.transaction.debtor != debtor || id.transaction.instructing != institution {
+            throw Failure.usage("--id \(id): the id that the first try has shown begins with \(debtor)-\(institution)-")
         }
-        try options.finish(report, adding: ["agreement": number], text: "\(report.text)\nagreement \(number) is signed")
+        let gateway = try GatewayClient(as: institution, options, address: gateway)
+        defer { gateway.close() }
+        let order = try await order(of: institution, at: gateway)
+        let id = if let id { "\(id)" } else { try await gateway.newID(debtor: debtor, instructing: institution) }
+        Terminal.note("\(id)  signing an agreement; to retry, give this --id")
+        let retry = "run the command again with --id \(id.shellWord), and nobody signs or pays twice"
+        let bytes: [UInt8]
+        do {
+            bytes = try await gateway.call(.PUT, "/v1/agreements/\(id.percentEncoded)", order)
+        } catch {
+            // Only a refusal says that this try has signed nothing.
+            throw (error as? Failure)?.code == .refused ? error : Failure(.outcomeUnknown, "\(error)\n\(retry)")
+        }
+        let result = try JSON.decode(Result.self, from: bytes)
+        var text = "\(id)  \(result.outcome ?? result.status)\n"
+        if let address = result.repairUrl { text += "the payer can mend the account at \(address)\n" }
+        if result.status == "accepted", let number = result.agreement { text += "agreement \(number) is signed\n" }
+        Terminal.out(lines: options.output.json ? bytes : Array(text.utf8))
+        if result.status == "accepted" { return }
+        if result.status != "rejected" { Terminal.note(retry) }
+        throw ExitCode(result.status == "rejected" ? ExitStatus.failed : ExitStatus.unknown)
+    }
+
+    /// The amounts have the institution's currency.
+    private func order(of institution: ParticipantID, at gateway: GatewayClient) async throws -> Order {
+        let payee = try await creditor?.id(in: options.workspace, flag: "--creditor") ?? institution
+        let own = try await JSON.decode(Position.self, from: gateway.call(.GET, "/v1/positions/\(institution)"))
+        guard let currency = CurrencyCode(text: own.currency)?.number else {
+            throw Failure.unknownParticipant(institution)
+        }
+        return try Order(
+            amount: amount?.minorUnits(in: currency).description,
+            maximumAmount: maximum?.minorUnits(in: currency, flag: "--maximum").description,
+            validUntil: until?.compactText, currency: own.currency, debtor: Party(account: account),
+            creditor: Party(participant: payee))
     }
 }

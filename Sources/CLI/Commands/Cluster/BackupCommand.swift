@@ -1,11 +1,8 @@
 import ArgumentParser
 import SuanpanAdmin
 import SuanpanBackup
-import SuanpanCards
 import SuanpanClearingModel
 import SuanpanCommandSupport
-import SuanpanService
-import SuanpanTLS
 import SuanpanText
 
 struct BackupCommand: ParsableCommand {
@@ -31,22 +28,12 @@ struct BackupRun: AsyncParsableCommand {
             """)
     @Argument(help: "The directory of the backup.", completion: .directory) var target: String
     @OptionGroup var location: WorkspaceOptions
-    @Option(help: "Where to serve /metrics, as HOST:PORT (default: nowhere).") var admin: CardAddress?
+    @OptionGroup var metrics: MetricsOption
 
     func run() async throws {
         let service = BackupService(location.workspace, target: target)
         try await untilInterrupted {
-            guard let admin else { return try await service.run(report: Terminal.note) }
-            do {
-                try await AdminServer.serve(
-                    ["GET /metrics": { service.metrics }], address: admin.host, port: admin.port
-                ) { port in
-                    Terminal.note("metrics are at http://\(admin.host):\(port)/metrics")
-                    try await service.run(report: Terminal.note)
-                }
-            } catch let error as SocketError {
-                throw Failure.configuration("cannot listen on \(admin): \(error). Give another --admin")
-            }
+            try await metrics.serving({ service.metrics }, while: { try await service.run(report: Terminal.note) })
         }
     }
 }

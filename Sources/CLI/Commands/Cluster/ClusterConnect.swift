@@ -1,5 +1,6 @@
 import ArgumentParser
 import SuanpanCommandSupport
+import SuanpanFiles
 import SuanpanSupervisor
 import SuanpanText
 import SuanpanWorkspace
@@ -9,8 +10,8 @@ struct ClusterConnect: AsyncParsableCommand {
         commandName: "connect", abstract: "Make a workspace for a cluster that runs elsewhere.",
         discussion: """
             The workspace learns the nodes from the cluster. 'cluster status', 'cluster logs' and the console need \
-            only an operator's certificate. 'load', 'plan --dir' and 'chaos' need those of participants too: see \
-            docs/operating/deployment.md.
+            only an operator's certificate, and 'oversight' needs only a regulator's. 'load', 'plan --dir' and 'chaos' \
+            need those of participants too: see docs/operating/deployment.md.
 
             Example:
               suanpan cluster connect --seed 10.0.1.1:7401 --certificates keys --dir far
@@ -19,7 +20,7 @@ struct ClusterConnect: AsyncParsableCommand {
     @OptionGroup var location: WorkspaceOptions
     @Option(help: "The address of a node, as HOST:PORT. Repeat it for more.") var seed: [Seed]
     @Option(
-        help: "The folder with ca.pem, operator.pem and operator.key. The workspace links to it.",
+        help: "The folder with ca.pem, and your certificate and key. The workspace links to it.",
         completion: .directory)
     var certificates: String
     @OptionGroup var output: OutputOptions
@@ -29,10 +30,11 @@ struct ClusterConnect: AsyncParsableCommand {
         let lock = try await WorkspaceLock(workspace, makesFolder: true)
         defer { lock.release() }
         let topology = try await workspace.connect(to: seed, certificates: certificates)
+        let isOperator = FileStore.exists(workspace.certificates.key("operator"))
         output.render(
             ["cluster": "\(topology.cluster)", "workspace": workspace.root],
-            text: "connected to cluster \(topology.cluster), which has \(topology.nodes.count.counted("node")): "
-                + "'suanpan cluster status' shows it")
+            text: "connected to cluster \(topology.cluster), which has \(topology.nodes.count.counted("node"))"
+                + (isOperator ? ": 'suanpan cluster status' shows it" : ""))
     }
 }
 

@@ -1,11 +1,9 @@
 import ArgumentParser
-import NIOCore
 import NIOHTTP1
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanCodes
 import SuanpanCommandSupport
-import SuanpanHTTP
 import SuanpanProducts
 import SuanpanText
 import SuanpanWorkspace
@@ -13,7 +11,6 @@ import SuanpanWorkspace
 /// What a foreign wallet does at a gateway: scan, quote, pay.
 extension ExchangePay {
     private struct Offer: Decodable { let name, city, amount, price, fee, priceCurrency: String }
-    private struct Refusal: Decodable { let detail: String }
     private struct Result: Decodable {
         struct Leg: Decodable { let outcome: String? }
         let status: String
@@ -34,24 +31,11 @@ extension ExchangePay {
         try currency?.require(number, of: "the QR code")
         try sourceCurrency?.require(paidIn, of: "debtor \(id.debtor)", flag: "--source-currency")
         let units = try scanned.amount(entered: amount?.minorUnits(in: number))
-        guard let address = workspace.runningGateways().values.compactMap({ $0?.address }).min(),
-            let port = address.split(separator: ":").last.flatMap({ Int($0) })
-        else { throw Failure(.unavailable, "no gateway runs: see 'suanpan cluster status'") }
-        let gateway = try HTTPClient(
-            host: String(address.dropFirst("https://".count).prefix { $0 != ":" }), port: port,
-            credentials: workspace.certificates.credentials(Certificates.name(of: id.instructing)))
+        let gateway = try GatewayClient(as: id.instructing, options)
         defer { gateway.close() }
-        func call(_ method: HTTPMethod, _ path: String, _ body: [String: String]) async throws -> [UInt8] {
-            let request = HTTPRequest(method, path, body: JSON.text(body))
-            let response = try await gateway.send(request, timeout: .seconds(15) + options.timeout.duration)
-            let bytes = Array(response.body.readableBytesView)
-            if response.status.code < 300 { return bytes }
-            let detail = try JSON.decode(Refusal.self, from: bytes).detail
-            throw response.status.code < 500 ? Failure(.refused, detail) : .unavailable(detail)
-        }
 
         var order = ["code": text, "amount": "\(units)"]
-        let offer = try await JSON.decode(Offer.self, from: call(.POST, "/v1/quotes", order))
+        let offer = try await JSON.decode(Offer.self, from: gateway.call(.POST, "/v1/quotes", order))
         let quoted = Money(UInt64(offer.price) ?? 0, currency: paidIn)
         Terminal.note(
             "\(offer.name), \(offer.city): \(Money(units, currency: number)) cost \(quoted), with a fee of "
@@ -61,7 +45,7 @@ extension ExchangePay {
         Terminal.note("\(id)  paying; to retry, give this --id")
         var status = "unknown"
         do {
-            let bytes = try await call(.PUT, "/v1/exchanges/\(id)", order)
+            let bytes = try await gateway.call(.PUT, "/v1/exchanges/\(id)", order)
             let result = try JSON.decode(Result.self, from: bytes)
             status = result.status
             let more =

@@ -20,6 +20,7 @@ struct ExchangePay: PaymentRetry {
 
             Examples:
               suanpan exchange pay --merchant 5005 --amount 88.00
+              suanpan exchange pay --merchant 5006 --amount 10.00 --debtor 3001
               suanpan qr make --merchant 5001 --amount 250.00 --json > code.json
               suanpan exchange pay "$(cut -d'"' -f4 code.json)"
             """)
@@ -46,7 +47,7 @@ struct ExchangePay: PaymentRetry {
         guard let debtor = try await debtor?.id(in: workspace, flag: "--debtor") ?? workspace.state().foreign?.wallet
         else { throw Failure.usage("missing: --debtor, because this cluster has no foreign wallet") }
         let institution = try await instructing?.id(in: workspace, flag: "--instructing") ?? debtor
-        let reader = try options.regulator()
+        let reader = try options.anybody()
         defer { reader.close() }
         let sourceID = try await reader.id(given: id, debtor: debtor, instructing: institution)
         // A retry has the price of the first try, even if the rate has changed.

@@ -28,14 +28,15 @@ struct GenerateCompose: ParsableCommand {
             [
                 "nodes": nodes, "network": try network(of: nodes), "version": Suanpan.configuration.version,
                 "user": geteuid(), "group": getegid(), "workspace": workspace.root,
+                "seeds": nodes.map { "--seed \($0.address):\($0.port)" }.joined(separator: " "),
                 // Compose takes a single $ for the start of a variable.
                 "source": workspace.root.replacing("$", with: "$$"),
             ])
         try options.write([file], folder: "compose")
     }
 
-    /// The network with the addresses of all nodes. The machine itself has the highest free address, and the backup
-    /// the next one.
+    /// The network with the addresses of all nodes. The machine itself has the highest free address, and backup and
+    /// exporter the next ones.
     private func network(of nodes: [TopologyNode]) throws(ConfigurationError) -> [String: String] {
         let addresses = nodes.map { $0.address.split(separator: ".") }
         let block = addresses[0].dropLast().joined(separator: ".")
@@ -50,6 +51,9 @@ struct GenerateCompose: ParsableCommand {
         }
         let taken = Set(addresses.map { $0[3] })
         let free = (1...254).reversed().filter { !taken.contains("\($0)") }
-        return ["subnet": "\(block).0/24", "gateway": "\(block).\(free[0])", "backup": "\(block).\(free[1])"]
+        return [
+            "subnet": "\(block).0/24", "gateway": "\(block).\(free[0])", "backup": "\(block).\(free[1])",
+            "export": "\(block).\(free[2])",
+        ]
     }
 }

@@ -32,8 +32,8 @@ struct ArchiveOptions: ParsableArguments {
     var folder: String { option.folder(in: workspace) }
 
     /// Opens the archive, and names its gaps on standard error.
-    func open(hashesAll: Bool = false) throws -> Archive {
-        try Archive(folder: folder, hashesAll: hashesAll).namingGaps()
+    func open(_ scope: Archive.Scope = .complete, hashesAll: Bool = false) throws -> Archive {
+        try Archive(folder: folder, scope: scope, hashesAll: hashesAll).namingGaps()
     }
 }
 

@@ -31,7 +31,7 @@ struct BlockedAccountOptions: ParsableArguments {
     @Argument(help: "The participant that keeps the account: its id, name, BIC or member id.")
     var participant: ParticipantOption
     @Option(help: "The account's number. This needs the workspace's account key.") var account: AccountOption?
-    // Half of all tokens begin with a minus.
+    // In a column of SQL, half of all tokens begin with a minus.
     @Option(parsing: .unconditional, help: "The account's token, as alerts and traces show it.") var token: String?
 
     func block(_ scope: AccountBlock.Scope) async throws -> AccountBlock {
@@ -58,7 +58,7 @@ struct BlockAdd: AsyncParsableCommand {
 
     func run() async throws {
         let block = try await target.block(scope.scope)
-        Terminal.note("blocking token \(Int64(bitPattern: block.account)) at participant \(block.participant)")
+        Terminal.note("blocking token \(block.account.tokenText) at participant \(block.participant)")
         try await target.location.workspace.apply([.block(block)], output)
     }
 }
@@ -90,7 +90,6 @@ struct BlockRemove: AsyncParsableCommand {
 struct BlockList: AsyncParsableCommand {
     private struct Row: Encodable {
         let participant: ParticipantID
-        /// Signed, as the archive has it. Many readers of JSON would round a number.
         let accountToken: String
         let scope: String
     }
@@ -114,9 +113,7 @@ struct BlockList: AsyncParsableCommand {
         let blocks = try await client.blocks()
         if csv { return Terminal.out(BlockFile.csv(blocks)) }
         let rows = blocks.map {
-            Row(
-                participant: $0.participant, accountToken: "\(Int64(bitPattern: $0.account))",
-                scope: "\($0.scope)")
+            Row(participant: $0.participant, accountToken: $0.account.tokenText, scope: "\($0.scope)")
         }
         let table = Table(
             ["participant", "token", "stops"], rows: rows.map { ["\($0.participant)", $0.accountToken, $0.scope] })

@@ -11,7 +11,7 @@ struct ExportCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "export", abstract: "Export all outcomes to Parquet files, until Ctrl-C.",
         discussion: """
-            It goes on where it has stopped, also after a crash. Queries see a window when it is closed, and its sums \
+            It goes on where it has stopped, also after a crash. Reports see a window when it is closed, and its sums \
             equal the ledger's report. The lag is the time from the oldest outcome of a write until it is on disk.
 
             Exit codes: 0 done, 1 failed, 4 done, but the archive has gaps.
@@ -23,6 +23,7 @@ struct ExportCommand: AsyncParsableCommand {
     @Flag(help: "End when all outcomes so far are exported.") var once = false
     @Option(help: "End when this window is exported.") var untilWindow: WindowID?
     @OptionGroup var options: ArchiveOptions
+    @OptionGroup var metrics: MetricsOption
     @OptionGroup var output: OutputOptions
 
     private struct Line: Encodable {
@@ -41,7 +42,8 @@ struct ExportCommand: AsyncParsableCommand {
             let exporter = try await Exporter(client, folder: options.folder, emit: show)
             if !once { Terminal.note("exporting to \(options.folder); Ctrl-C ends it") }
             do {
-                try await exporter.run(until: once ? .present : untilWindow.map { .window($0) })
+                let goal: Exporter.Goal? = once ? .present : untilWindow.map { .window($0) }
+                try await metrics.serving({ exporter.metrics }, while: { try await exporter.run(until: goal) })
             } catch let error as Failure {
                 // Ctrl-C also ends DuckDB.
                 if Task.isShuttingDownGracefully { throw CancellationError() }
@@ -53,7 +55,7 @@ struct ExportCommand: AsyncParsableCommand {
         }
         // This also finds the files that were lost or damaged after their export.
         guard try options.open().gaps.isEmpty else { throw ExitCode(ExitStatus.degraded) }
-        if once { Terminal.note("the archive in \(options.folder) is up to date, but for the open window") }
+        if once { Terminal.note("the archive in \(options.folder) is up to date") }
     }
 
     private func show(_ event: Exporter.Event) {

@@ -10,9 +10,10 @@ struct OversightCommand: ParsableCommand {
         subcommands: [
             ExportCommand.self,
             SQLCommand.self,
+            OversightCheck.self,
+            CaseCommand.self,
             OversightTrace.self,
             OversightReport.self,
-            OversightCheck.self,
             OversightReplay.self,
             OversightScore.self,
             BlockCommand.self,

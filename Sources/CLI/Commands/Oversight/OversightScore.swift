@@ -66,7 +66,8 @@ struct OversightScore: AsyncParsableCommand {
         commandName: "score", abstract: "Run the risk rules, and show their precision and recall against a key file.",
         discussion: """
             Precision is the share of a rule's alerted accounts that the key has. Recall is the share of the attempts \
-            of its pattern in which it has alerted an account. For a pattern without a rule, any rule counts. \
+            that it has found: one alert names two of their payments. If the key has no payments, an alert for the \
+            account is enough. False alerts are the other alerted accounts, for a million honest payments. \
             'load --plant' and 'oversight replay' write key files. No alerts are stored.
 
             Examples:
@@ -81,7 +82,7 @@ struct OversightScore: AsyncParsableCommand {
     @OptionGroup var output: OutputOptions
 
     private struct Result: Encodable {
-        let scores: [Score]
+        let score: Score
         let gaps: [Gap]
     }
 
@@ -97,16 +98,24 @@ struct OversightScore: AsyncParsableCommand {
             case .failure(let error): Terminal.note("rule \(rule.name) is broken: \(error)")
             }
         }
-        let scores = Score.table(alerts: alerts, key: labels)
+        let counts = try await archive.query("SELECT count(*) AS n FROM payments", as: [String: Int].self)
+        let score = Score(alerts: alerts, key: labels, payments: counts[0]["n"] ?? 0)
+        output.render(Result(score: score, gaps: archive.gaps), text: text(of: score))
+        if alerts.count < rules.count { throw ExitCode(ExitStatus.failed) }
+    }
+
+    private func text(of score: Score) -> String {
         func share(_ value: Double?) -> String { value.map { "\(Fixed($0, 2))" } ?? "-" }
-        let rows = scores.map {
+        let rules = score.rules.map { rule -> [String] in
             [
-                $0.name, $0.alerted.grouped, $0.labelled.grouped, share($0.precision), $0.attempts.grouped,
-                $0.found.grouped, share($0.recall),
+                rule.name, rule.alerted.grouped, rule.labelled.grouped, share(rule.precision), rule.found.grouped,
+                share(rule.recall), rule.falsePerMillion.map { Int($0.rounded()).grouped } ?? "-",
             ]
         }
-        let header = ["rule or pattern", "alerted", "labelled", "precision", "attempts", "found", "recall"]
-        output.render(Result(scores: scores, gaps: archive.gaps), text: Table(header, rows: rows).text)
-        if alerts.count < rules.count { throw ExitCode(ExitStatus.failed) }
+        let patterns = score.patterns.map { [$0.name, $0.attempts.grouped, $0.found.grouped] }
+        var text = "\(score.attempts.counted("attempt")) among \(score.honestPayments.counted("honest payment"))\n"
+        let header = ["rule", "alerted", "labelled", "precision", "found", "recall", "false/million"]
+        text += Table(header, rows: rules).text
+        return patterns.isEmpty ? text : text + "\n" + Table(["pattern", "attempts", "found"], rows: patterns).text
     }
 }

@@ -10,9 +10,12 @@ struct OversightReport: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "report", abstract: "Write the regulator's reports, as CSV files and as one HTML page.",
         discussion: """
-            They show reserves, large values, cross-border flows, the success rate, rejections, recovered purchases \
-            and signed agreements. Payment institutions declare what they owe their customers in CSV files, with the \
-            columns participant, day, currency and owedDecimal. Put these into the archive's folder 'declarations'.
+            The open cases come first. They and the trace may be provisional; all else is from complete windows.
+
+            The reports show reserves, large values, cross-border flows, the success rate, rejections, recovered \
+            purchases and signed agreements. Payment institutions declare what they owe their customers in CSV \
+            files, with the columns participant, day, currency and owedDecimal. Put these into the archive's folder \
+            'declarations'.
 
             Exit code 4: the report is written, but lacks a window, or a declaration that has an error.
 
@@ -38,7 +41,8 @@ struct OversightReport: AsyncParsableCommand {
 
     func run() async throws {
         let archive = try Archive(folder: archive.folder)
-        let trace = trace.isEmpty ? nil : try await bounds.trace(trace, in: archive)
+        let isTraced = !trace.isEmpty || bounds.caseNumber != nil
+        let trace = isTraced ? try await bounds.trace(trace, in: Archive(folder: archive.folder, scope: .all)) : nil
         try FileStore.makeDirectory(out)
         let report = try await Report(of: archive, day: day)
         for (name, csv) in report.csvFiles { try OutputFile.write(csv, to: "\(out)/\(name)") }

@@ -18,15 +18,16 @@ struct SQLCommand: AsyncParsableCommand {
             """)
     @Argument(help: "The query. Without one, the shell opens.") var query: String?
     @Flag(help: "Print CSV.") var csv = false
+    @Flag(help: "Also read the windows that are not complete yet, as rules and traces do.") var provisional = false
     @Flag(help: "Check the SHA-256 of all files first, and not only of those that were touched.") var verify = false
     @OptionGroup var options: ArchiveOptions
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
         guard !csv || !output.json else { throw Failure.usage("give --csv or --json, not both") }
-        let archive = try options.open(hashesAll: verify)
-        if archive.completeWindows.isEmpty {
-            Terminal.note("no window is complete yet: run 'suanpan window cut-off', and export")
+        let archive = try options.open(provisional ? .all : .complete, hashesAll: verify)
+        if archive.completeWindows.isEmpty, !provisional {
+            Terminal.note("no window is complete yet: give --provisional, or wait for a cut-off and export")
         }
         let format = csv ? ["-csv", "-nullvalue", ""] : output.json ? ["-json"] : []
         guard let query else { try openShell(on: archive, format) }
@@ -39,6 +40,7 @@ struct SQLCommand: AsyncParsableCommand {
         guard let script = tmpfile(), fputs(archive.preamble, script) >= 0, fflush(script) == 0 else {
             throw Failure.file(path: "a temporary file", action: "write", code: errno)
         }
+        guard chdir(archive.folder) == 0 else { throw Failure.file(path: archive.folder, action: "open", code: errno) }
         var none = sigset_t()
         pthread_sigmask(SIG_SETMASK, &none, nil)
         setenv("DUCKDB_AGENT_MODE", "0", 1)

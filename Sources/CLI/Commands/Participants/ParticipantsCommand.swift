@@ -27,7 +27,7 @@ struct ParticipantsCommand: ParsableCommand {
 
 /// What a command has changed in the directory.
 struct DirectoryResult: Encodable {
-    /// The directory's version with the changes; `nil` = nothing was sent.
+    /// The directory's version with the changes; `nil` = nothing was sent, or an acquirer has sent them.
     var directoryVersion: DirectoryVersion?
     /// Whether every shard uses the changes.
     var isApplied = false
@@ -58,7 +58,7 @@ struct ParticipantsImport: AsyncParsableCommand {
             The first line names the columns; those in brackets are optional.
             Participants:
               id, kind, currency, netDebitCap, [status, responseTimeoutMs, name, bic,
-              clearingSystem, memberId]
+              clearingSystem, memberId, codePrefix, repairUrl]
             Permissions:
               instructing, debtors, kinds, maximumAmount, [floorLimit, dailyCap,
               reservedCap, currency, status]
@@ -67,6 +67,9 @@ struct ParticipantsImport: AsyncParsableCommand {
               latinName, latinCity]
 
             The directory keeps only a token of a merchant's account. So a list has accountToken in place of account.
+
+            With --as, an acquirer imports its own merchants, one by one, and needs no operator's key. Participant 17 \
+            gives new ones the numbers 17000001 to 17001000.
 
             An amount's column ends with its unit: netDebitCapMinorUnits has 5200, and netDebitCapDecimal has 52.00. \
             See docs/reference/files.md.
@@ -82,11 +85,15 @@ struct ParticipantsImport: AsyncParsableCommand {
     @OptionGroup var location: WorkspaceOptions
     @Argument(help: "The CSV file.", completion: .file(extensions: ["csv"])) var file: String
     @Flag(help: "Only show what would change.") var dryRun = false
+    @Option(
+        name: .customLong("as"), help: "Import merchants with their acquirer's certificate (default: the operator's).")
+    var acquirer: ParticipantOption?
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
         var contents = try DirectoryFile(path: file) { try location.workspace.accountKey() }
         let workspace = location.workspace
+        if let acquirer { return try await importOwn(&contents, as: acquirer.id(in: workspace, flag: "--as")) }
         let client = try workspace.admin.asOperator()
         defer { client.close() }
         let participants = try await client.allParticipants()
@@ -102,11 +109,8 @@ struct ParticipantsImport: AsyncParsableCommand {
             existing: participants, permissions: permissions, merchants: Set(merchants.map(\.id)),
             profiles: profiles, in: try await client.send(ClusterRequest()).map.fixed)
         guard errors.isEmpty else { throw DirectoryFile.ImportError(file: file, errors: errors) }
-        let differences = contents.differences(from: present)
-        if dryRun || !output.json {
-            output.render(DirectoryResult(differences: differences), text: differences.joined(separator: "\n"))
-        }
-        if dryRun { return Terminal.note("nothing was imported, because of --dry-run") }
+        let differences = show(contents.differences(from: present))
+        if dryRun { return }
         // Merchants do not reach the shards.
         guard contents.hasMerchants else {
             return try await workspace.apply(contents.changes, differences: differences, output)
@@ -114,6 +118,42 @@ struct ParticipantsImport: AsyncParsableCommand {
         let version = try await workspace.admin.change(contents.changes)
         output.render(
             DirectoryResult(directoryVersion: version, isApplied: true, differences: differences),
+            text: "imported \(contents.changes.count.counted("merchant"))")
+    }
+
+    private func show(_ differences: [String]) -> [String] {
+        if dryRun || !output.json {
+            output.render(DirectoryResult(differences: differences), text: differences.joined(separator: "\n"))
+        }
+        if dryRun { Terminal.note("nothing was imported, because of --dry-run") }
+        return differences
+    }
+
+    private func importOwn(_ contents: inout DirectoryFile, as acquirer: ParticipantID) async throws {
+        for (change, line) in zip(contents.changes, contents.lines) {
+            if case .merchant(let merchant) = change, merchant.acquirer == acquirer { continue }
+            throw Failure.usage("--as: line \(line) of \(file) is no merchant of acquirer \(acquirer): remove it")
+        }
+        let client = try location.workspace.admin.asParticipant(acquirer)
+        defer { client.close() }
+        let present = try await client.list(.merchants)
+        contents.keepUnnamedValues(of: present)
+        let differences = show(contents.differences(from: present))
+        if dryRun { return }
+        let unchanged = Set(present)
+        for case .merchant(let merchant) in contents.changes where !unchanged.contains(.merchant(merchant)) {
+            while let error = try await client.change(own: merchant) {
+                guard error == .tooManyChanges else {
+                    throw Failure(
+                        .refused,
+                        "the directory refused merchant \(merchant.id): \(error.message). Only the rows before it "
+                            + "are imported")
+                }
+                try await Task.sleep(for: .milliseconds(250))
+            }
+        }
+        output.render(
+            DirectoryResult(isApplied: true, differences: differences),
             text: "imported \(contents.changes.count.counted("merchant"))")
     }
 }
@@ -142,7 +182,8 @@ struct ParticipantsList: AsyncParsableCommand {
 
     func run() async throws {
         if csv, output.json { throw Failure.usage("give --csv or --json, not both") }
-        let client = try location.workspace.admin.asRegulator()
+        let admin = location.workspace.admin
+        let client = try subject == .merchants ? admin.asAnybody() : admin.asRegulator()
         defer { client.close() }
         let profiles = try await client.profiles()
         let tables = DirectoryTables(names: ParticipantNames(profiles))
@@ -185,8 +226,8 @@ struct ParticipantsList: AsyncParsableCommand {
 
         init(_ text: String, of column: String) {
             // A shop may be called "7", and a member id keeps its leading zeros.
-            let isText = ["name", "city", "latinName", "latinCity", "clearingSystem", "memberId"].contains(column)
-            if !isText, let number = UInt64(text) { value = number } else { value = text }
+            let texts = ["name", "city", "latinName", "latinCity", "clearingSystem", "memberId", "codePrefix"]
+            if !texts.contains(column), let number = UInt64(text) { value = number } else { value = text }
         }
 
         func encode(to encoder: any Encoder) throws { try value.encode(to: encoder) }
@@ -208,7 +249,7 @@ struct ParticipantsSet: AsyncParsableCommand {
         commandName: "set", abstract: "Change one participant, without a restart.",
         discussion: """
             A BIC or member id stays with its participant for ever: no other participant in the same currency can get \
-            it, even after '' has removed it from the profile.
+            it, even after '' has removed it from the profile. So does a code prefix, in all currencies.
 
             Examples:
               suanpan participants set 28 --name "Example Bank" --bic EXAMCNB0 \\
@@ -223,6 +264,12 @@ struct ParticipantsSet: AsyncParsableCommand {
         name: .customLong("member-id"),
         help: ArgumentHelp("Its id in a clearing system, as in USABA:021000021.", valueName: "system:id"))
     var memberID: String?
+    @Option(help: ArgumentHelp("How the payers' codes of its wallets begin: 10 to 99.", valueName: "digits"))
+    var codePrefix: String?
+    @Option(
+        name: .customLong("repair-url"),
+        help: ArgumentHelp("Where its customers repair an account after a rejection.", valueName: "https-address"))
+    var repairURL: String?
     @Option(help: "Its status.") var status: ParticipantStatus?
     @Option(help: ArgumentHelp("Its largest net debit position, as in 1000.00.", valueName: "amount"))
     var netDebitCap: MoneyOption?
@@ -237,7 +284,7 @@ struct ParticipantsSet: AsyncParsableCommand {
 
     func run() async throws {
         let changesParticipant = status != nil || netDebitCap != nil || responseTimeout != nil
-        let changesProfile = name != nil || bic != nil || memberID != nil
+        let changesProfile = [name, bic, memberID, codePrefix, repairURL].contains { $0 != nil }
         guard changesParticipant || changesProfile else {
             throw Failure.usage("nothing to set: give an option such as --name, --status or --net-debit-cap")
         }
@@ -269,6 +316,8 @@ struct ParticipantsSet: AsyncParsableCommand {
         var profile = old ?? ParticipantProfile(participant: id, name: name)
         profile.name = name
         profile.bic = bic ?? profile.bic
+        profile.codePrefix = codePrefix ?? profile.codePrefix
+        profile.repairURL = repairURL ?? profile.repairURL
         if let memberID {
             let parts = memberID.split(separator: ":").map(String.init)
             guard memberID.isEmpty || parts.count == 2 else {

@@ -4,7 +4,7 @@ import SuanpanWorkspace
 
 /// An account number, as in `0012345678`, or an IBAN. Records have only its token.
 struct AccountOption: ExpressibleByArgument {
-    private let text: String
+    let text: String
 
     init?(argument: String) {
         guard argument.isAccountNumber else { return nil }

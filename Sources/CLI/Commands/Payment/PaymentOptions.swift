@@ -24,6 +24,8 @@ struct PaymentOptions: ParsableArguments {
 
     func regulator() throws -> SuanpanClient { try workspace.admin.asRegulator(timeout: timeout.duration) }
 
+    func anybody() throws -> SuanpanClient { try workspace.admin.asAnybody(timeout: timeout.duration) }
+
     /// The currency of a payment without `--currency`: that of the debtor. If it cannot be read, the option is
     /// required.
     func currency(_ given: CurrencyOption?, of debtor: ParticipantID) async throws(Failure) -> UInt16 {
@@ -50,10 +52,8 @@ struct PaymentOptions: ParsableArguments {
     ///   - given: the id that the user has given, if any.
     ///   - isRepeated: whether this id may have been sent before.
     ///   - wait: how long to wait for the response. After that the payment is still `reserved`.
-    ///   - hint: what Ctrl-C does meanwhile.
     func pay(
-        _ payment: Instruction, as given: PaymentID?, with client: SuanpanClient, isRepeated: Bool, wait: Duration,
-        hint: String = Self.usualHint
+        _ payment: Instruction, as given: PaymentID?, with client: SuanpanClient, isRepeated: Bool, wait: Duration
     ) async throws -> PaymentReport {
         let id = given ?? PaymentID(payment.id)
         let payment = id.naming(payment)
@@ -61,11 +61,13 @@ struct PaymentOptions: ParsableArguments {
             let first = try await client.submit(payment)
             guard first.outcome == .reserved, let authoriser = payment.authoriser else { return first }
             Terminal.note(
-                "\(id)  awaiting authorisation by participant \(authoriser)" + (wait > .zero ? "; \(hint)" : "")
+                "\(id)  awaiting authorisation by participant \(authoriser)"
+                    + (wait > .zero ? "; \(Self.usualHint)" : "")
             )
             return (try? await client.finalOutcome(of: payment.id, within: wait)) ?? first
         }
-        return PaymentReport(id, result, to: payment.creditor, isRepeated: isRepeated, in: workspace)
+        return await PaymentReport(id, result, to: payment.creditor, isRepeated: isRepeated, in: workspace)
+            .addingRepairURL(for: payment, from: client)
     }
 
     /// The same for a payment that the user can type again with `--id`. Then it is paid only once.
@@ -75,13 +77,12 @@ struct PaymentOptions: ParsableArguments {
     ///   - conflict: what to say if another payment has this id; `nil` = just that.
     func payOnce(
         _ payment: Instruction, as given: PaymentID?, _ plan: String, with client: SuanpanClient, isRepeated: Bool,
-        wait: Duration,
-        hint: String = Self.usualHint, conflict: String? = nil
+        wait: Duration, conflict: String? = nil
     ) async throws -> PaymentReport {
         let id = given ?? PaymentID(payment.id)
         // Ctrl-C may end the command at any time, so the user must know the id before the payment is sent.
         Terminal.note("\(id)  \(plan); to retry, give this --id")
-        let report = try await pay(payment, as: id, with: client, isRepeated: isRepeated, wait: wait, hint: hint)
+        let report = try await pay(payment, as: id, with: client, isRepeated: isRepeated, wait: wait)
         let word = id.description.shellWord
         if case .conflict = report.result {
             throw Failure(

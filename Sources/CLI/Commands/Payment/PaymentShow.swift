@@ -85,7 +85,10 @@ struct PaymentLookUp: ParsableArguments {
             fetched = FetchReply(line.decision, line.payment)
         }
         try payment.require(fetched?.payment)
-        let report = PaymentReport(payment, result, to: fetched?.payment?.creditor, isRepeated: true, in: workspace)
+        let report = await PaymentReport(
+            payment, result, to: fetched?.payment?.creditor, isRepeated: true, in: workspace
+        )
+        .addingRepairURL(for: fetched?.payment, from: client)
         guard case .decided(let decision) = result, decision.status != .notFound else {
             if case .decided = result, let viewer, viewer != id.debtor, viewer != id.instructing {
                 // The payment may be accepted, so the exit code must not be 1.

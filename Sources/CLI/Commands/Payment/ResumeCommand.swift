@@ -10,7 +10,8 @@ struct ResumeCommand: PaymentRetry {
         commandName: "resume", abstract: "Resume a purchase whose payment has failed.",
         discussion: """
             'suanpan payment ID' says why the payment has failed, and what the payer can do. When that is done, \
-            this pays under a new id. With --from, the payer uses another account.
+            this pays under a new id. With --from, the payer uses another account. With --amount, the payer \
+            pays less: that ends the purchase, and any rest is a new one.
 
             A purchase is paid once, even if two programs resume it at the same time. If it has been resumed before, \
             the command continues with the last payment for it.
@@ -24,6 +25,7 @@ struct ResumeCommand: PaymentRetry {
             """)
     @Argument(help: "A failed payment: \(PaymentID.form).") var id: PaymentID
     @Option(help: "Pay from another account: BANK:ACCOUNT, as in 18:42.") var from: CustomerAccount?
+    @Option(help: "A smaller amount, as in 30.00 (default: that of the failed payment).") var amount: MoneyOption?
     @Option(help: "The number of the agreement, if the payer has signed a new one.") var agreement: UInt64?
     @Option(in: DurationOption.waits, help: "How long to wait for a bank's response, as in 5s.")
     var wait = DurationOption(seconds: 10)
@@ -53,6 +55,12 @@ struct ResumeCommand: PaymentRetry {
         let next = try await client.newID(debtor: bank ?? first.debtor, instructing: first.instructing)
         var payment = record.resumed(as: next, from: try from?.account.token(at: next.debtor, in: workspace))
         if let agreement { payment.agreement = agreement }
+        if let amount {
+            guard record.amount > 0, record.order == nil, record.sourceLegID == nil else {
+                throw Failure.usage("--amount: \(id) has no amount, or the quoted price of an exchange: leave it out")
+            }
+            payment.amount = try amount.minorUnits(in: record.currency, flag: "--amount", range: 1...record.amount)
+        }
         if failed?.decision.outcome == .authorisationRequired {
             // Without its authorisation request, the payee's side could not decline the payment.
             guard payment.authorisedBy != .creditor else {
@@ -66,9 +74,14 @@ struct ResumeCommand: PaymentRetry {
         if let (last, result) = try await purchase.register(payment) {
             return try report(PaymentID(last), earlier: result)
         }
+        if payment.digest != (0, 0, 0, 0) {
+            // A message belongs to one id, and a gateway declines a payment whose message is missing.
+            payment.digest = (0, 0, 0, 0)
+            Terminal.note("names and texts of \(id) are not sent again: only 'resumes' at a gateway does that")
+        }
         try await options.finish(options.pay(payment, as: nil, with: client, isRepeated: false, wait: wait.duration))
         if payment.kind == .sign {
-            Terminal.note("'suanpan agreement show' has the number of the agreement")
+            Terminal.note("'suanpan payment \(payment.id)' has the number of the agreement")
         }
     }
 

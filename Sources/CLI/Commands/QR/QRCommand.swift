@@ -4,6 +4,7 @@ import SuanpanClearingModel
 import SuanpanClient
 import SuanpanCodes
 import SuanpanCommandSupport
+import SuanpanGatewayModel
 import SuanpanProducts
 import SuanpanSupervisor
 import SuanpanText
@@ -11,12 +12,12 @@ import SuanpanWorkspace
 
 struct QRCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "qr", abstract: "Make, read and pay QR codes.",
+        commandName: "qr", abstract: "Make, read and pay QR codes, and close their bills.",
         discussion: """
             Example:
               suanpan qr make --merchant 5001 --amount 19.99 --bill INV-1
             """,
-        subcommands: [QRMake.self, QRRead.self, QRPay.self])
+        subcommands: [QRMake.self, QRRead.self, QRPay.self, QRClose.self])
 }
 
 struct QRRead: AsyncParsableCommand {
@@ -24,7 +25,8 @@ struct QRRead: AsyncParsableCommand {
         commandName: "read",
         abstract: "Show what a QR code says.",
         discussion: """
-            If the directory knows the merchant, the name comes from there.
+            If the directory knows the merchant, the name comes from there. A code that differs from its registered \
+            bill is refused.
 
             Examples:
               suanpan qr make --merchant 5001 --json | cut -d'"' -f4 > code.txt
@@ -38,19 +40,24 @@ struct QRRead: AsyncParsableCommand {
         var facts = CodeFacts()
         switch try Code(code) {
         case .merchant(let code):
-            let client = try location.workspace.admin.asRegulator()
+            let client = try location.workspace.admin.asAnybody()
             defer { client.close() }
             let shop = try await client.known(code.merchant)
+            let bill = try await client.bill(of: code, at: shop.acquirer)
             facts = CodeFacts(
                 merchant: shop.id, name: shop.name, city: shop.city, status: "\(shop.status)", acquirer: shop.acquirer,
-                currency: code.currency.letters, amount: code.amount, bill: code.bill, day: code.day?.compactText)
+                currency: code.currency.letters, amount: code.amount, bill: code.bill?.name.text,
+                expires: bill?.expiryText)
         // The directory does not know the merchant. So these are the words of whoever has made the code.
         case .foreign(let code):
             facts = CodeFacts(
                 name: code.name, city: code.city, wallets: code.wallets, currency: code.currency.letters,
                 amount: code.amount)
         // Only the wallet knows whose code it is.
-        case .payer(let code): facts.wallet = code.wallet.institution
+        case .payer(let code):
+            let client = try location.workspace.admin.asAnybody()
+            defer { client.close() }
+            facts.wallet = try await client.wallet(of: code)
         }
         output.render(facts)
         if facts.wallets != nil { Terminal.note("\(CodeError.otherWallets)") }
@@ -65,14 +72,14 @@ private struct CodeFacts: Output {
     var wallets: [String]?
     var currency: String?
     var amount: UInt64?
-    var bill, day: String?
+    var bill, expires: String?
 
     var text: String {
         let number = currency.flatMap { CurrencyCode(letters: $0) }?.number ?? 0
         let rows: [(String, (any CustomStringConvertible)?)] = [
             ("merchant", merchant), ("name", name), ("city", city), ("status", status), ("acquirer", acquirer),
             ("wallet", wallet), ("wallets", wallets?.joined(separator: ", ")), ("currency", currency),
-            ("amount", amount.map { Money($0, currency: number) }), ("bill", bill), ("day", day),
+            ("amount", amount.map { Money($0, currency: number) }), ("bill", bill), ("expires", expires),
         ]
         return Table(rows: rows.compactMap { name, value in value.map { [name, $0.description] } }).text
     }
@@ -85,25 +92,13 @@ extension SuanpanClient {
         throw QRRefusal.unknownMerchant(merchant)
     }
 
-    /// The currency in which a merchant is paid. Only regulators and operators may query it.
+    /// The currency in which a merchant is paid. Only its acquirer, regulators and operators may query it.
     func currency(of merchant: Merchant) async throws -> CurrencyCode {
         let number = try await position(of: merchant.acquirer).currency
         if let currency = CurrencyCode(number: number) { return currency }
         throw Failure(
             .notFound,
             "acquirer \(merchant.acquirer) has the currency \(number), and ISO 4217 has none with this number")
-    }
-}
-
-extension WalletGroup {
-    /// Reads the option `--wallet`.
-    init(flag option: ParticipantOption?, in workspace: Workspace) async throws {
-        let institution = try await (option ?? .first).id(in: workspace, flag: "--wallet")
-        guard let known = WalletGroup.run(by: institution) else {
-            let all = WalletGroup.all.map { "\($0.institution)" }.joined(separator: ", ")
-            throw Failure.usage("--wallet \(institution): only these institutions run wallets: \(all)")
-        }
-        self = known
     }
 }
 
@@ -121,6 +116,10 @@ extension Failure {
                 .usage("the QR code says \(Money(units, currency: currency.number)): leave out --amount")
             case .otherCurrency(let code):
                 .usage("the QR code has the currency \(code.letters): correct the amount and --currency")
+            case .otherAcquirer(let id): Failure(.notAllowed, "merchant \(id) has another acquirer")
+            case .billExists:
+                Failure(
+                    .idConflict, "the acquirer has a bill of today with this name and other terms: take another name")
             }
     }
 }

@@ -4,6 +4,8 @@ import SuanpanClearingModel
 import SuanpanClient
 import SuanpanCodes
 import SuanpanCommandSupport
+import SuanpanGatewayModel
+import SuanpanProducts
 import SuanpanSupervisor
 import SuanpanText
 import SuanpanWorkspace
@@ -12,90 +14,108 @@ struct QRMake: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "make", abstract: "Make the QR code that a merchant or a payer presents.",
         discussion: """
-            All wallets can read a merchant's QR code (EMVCo). With --bill it is dynamic: it is paid once, and expires \
-            when its business day closes. Otherwise it is static. A payer's QR code is good for one purchase, within \
-            a minute.
+            All wallets can read a merchant's QR code (EMVCo). With --bill, the acquirer registers a bill, which is \
+            paid once. Otherwise the code is static.
+
+            A payer's QR code is good for one payment. The till scans it, and sends it to its wallet with a bill \
+            (--payer-code). For that, acquirer and wallet must use the gateway.
 
             Examples:
               suanpan qr make --merchant 5001 --amount 19.99 --bill INV-1
-              suanpan qr make --payer 17:9001
+              suanpan qr make --wallet 1
             """)
-    @OptionGroup var location: WorkspaceOptions
     @Option(help: "A merchant's number in the directory.") var merchant: MerchantID?
     @Option(help: "In a merchant's code: the amount, as in 19.99 (default: the payer enters it).")
     var amount: MoneyOption?
     @Option(help: "The ISO 4217 code, as in CNY (default: the merchant's currency).") var currency: CurrencyOption?
-    @Option(help: "In a merchant's code: the bill, as in INV-1.") var bill: String?
-    @Option(help: "A payer's bank and account: BANK:ACCOUNT, as in 17:9001.") var payer: CustomerAccount?
-    @Option(help: "In a payer's code: the institution that runs the wallet (default: 1).") var wallet:
-        ParticipantOption?
+    @Option(help: "Register a bill with this name, as in INV-1. It needs the acquirer's key.") var bill: String?
+    @Option(help: "How long the bill can be paid, 1s to 24h (default: 15m).") var expiresIn: DurationOption?
+    @Option(help: "A payer's code that the till has scanned. Its wallet is asked to pay the bill.")
+    var payerCode: String?
+    @Option(help: GatewayClient.addressHelp) var gateway: String?
+    @Option(help: "Make a payer's code: the participant that runs the payer's wallet.") var wallet: ParticipantOption?
     @Option(help: "Also draw the code into this file.", completion: .file(extensions: ["svg"])) var svg: String?
-    @OptionGroup var output: OutputOptions
+    @OptionGroup var options: PaymentOptions
+
+    /// In seconds.
+    private var lifetime: UInt32 {
+        expiresIn.map { UInt32(clamping: $0.duration.components.seconds) } ?? BillOrder.defaultLifetime
+    }
 
     func run() async throws {
-        guard (merchant == nil) != (payer == nil) else {
-            throw Failure.usage("give --merchant or --payer, and not both: whose code is it?")
+        guard (merchant == nil) != (wallet == nil) else {
+            throw Failure.usage("give --merchant or --wallet, and not both: whose code is it?")
         }
-        if payer != nil, amount != nil || currency != nil || bill != nil {
+        if wallet != nil, amount != nil || currency != nil || bill != nil {
             throw Failure.usage("--amount, --currency and --bill go with --merchant")
         }
-        if merchant != nil, wallet != nil { throw Failure.usage("--wallet goes with --payer") }
-        if let bill, !MerchantCode.isBill(bill) {
-            throw Failure.usage("--bill: give 1 to 25 printable ASCII characters, as in INV-1")
+        if let bill {
+            guard BillName(bill) != nil else { throw Failure.usage("--bill: give \(BillName.form), as in INV-1") }
+            guard amount != nil else { throw Failure.usage("missing: --amount, because a bill has one") }
+            guard (1...86_400).contains(lifetime) else { throw Failure.usage("--expires-in: give 1s to 24h") }
+        } else if expiresIn != nil || payerCode != nil {
+            throw Failure.usage("--expires-in and --payer-code go with --bill")
         }
-        let wallet = try await WalletGroup(flag: wallet, in: location.workspace)
-        let bank = try await payer?.bank.id(in: location.workspace, flag: "--payer")
         try OutputFile.requireWritable(svg, flag: "svg")
-        let client = try location.workspace.admin.asRegulator()
-        defer { client.close() }
+        let reader = try options.anybody()
+        defer { reader.close() }
         if let merchant {
-            let shop = try await client.known(merchant)
-            let own = try await client.currency(of: shop)
-            try currency?.require(own.number, of: "merchant \(shop.id)")
-            let units = try amount?.minorUnits(in: own.number)
-            if let units, !(1...Limits.maximumAmount).contains(units) {
-                let largest = Money(Limits.maximumAmount, currency: own.number)
-                throw Failure.usage("--amount: a code asks for more than 0, and for at most \(largest)")
+            try await makeCode(of: reader.known(merchant), reader)
+        } else if let wallet = try await wallet?.id(in: options.workspace, flag: "--wallet") {
+            guard let prefix = try await reader.profile(of: wallet)?.codePrefix, !prefix.isEmpty else {
+                throw Failure(
+                    .notFound,
+                    "participant \(wallet) has no prefix for payers' codes: "
+                        + "'suanpan participants set \(wallet) --code-prefix DIGITS' gives it one")
             }
-            let day = bill == nil ? nil : try await client.payableDay(of: client.topology.slots.home(of: shop.acquirer))
-            let code = MerchantCode(merchant: shop.id, currency: own, amount: units, bill: bill, day: day)
-            let example = amount == nil ? " --amount \(Money(1_999, currency: own.number).decimal)" : ""
-            try show(code.text(for: shop), for: "\(shop.name), \(shop.city)", options: "--from 17:9001\(example)")
-        } else if let payer, let bank {
-            let code = try await issue(
-                by: wallet, to: payer.account.token(at: bank, in: location.workspace), at: bank, client)
-            try show(code.text, for: "a customer of bank \(bank)", options: "--merchant 5001 --amount 19.99")
+            var random = SystemRandomNumberGenerator()
+            let code = PayerCode(prefix: prefix, using: &random)
+            try show(code.text, for: "a customer of participant \(wallet)", example: "--from BANK:ACCOUNT")
         }
     }
 
-    /// Makes a code, and lets the wallet remember whose it is.
-    private func issue(
-        by wallet: WalletGroup, to account: UInt64, at bank: ParticipantID, _ client: SuanpanClient
-    ) async throws -> PayerCode {
-        var random = SystemRandomNumberGenerator()
-        let code = PayerCode(of: wallet, using: &random)
-        let id = try await client.newID(debtor: bank, instructing: wallet.institution)
-        let end = Clocks.wall().milliseconds + 60_000
-        // If today was closed early, the payment belongs to tomorrow, and the code is good until midnight.
-        let midnight = client.topology.calendar.start(of: id.day).milliseconds
-        let issued = IssuedCode(
-            payment: id, account: account, acceptBy: end > midnight ? UInt32(end - midnight) : 1)
-        try location.workspace.remember(code.text, issued)
-        return code
+    private func makeCode(of shop: Merchant, _ reader: SuanpanClient) async throws {
+        let own = try await reader.currency(of: shop)
+        try currency?.require(own.number, of: "merchant \(shop.id)")
+        let units = try amount?.minorUnits(in: own.number)
+        if let units, !(1...Limits.maximumAmount).contains(units) {
+            let largest = Money(Limits.maximumAmount, currency: own.number)
+            throw Failure.usage("--amount: a code asks for more than 0, and for at most \(largest)")
+        }
+        var code = MerchantCode(merchant: shop.id, currency: own, amount: units)
+        var billID: String?
+        if let name = bill.flatMap(BillName.init), let units {
+            let client = try options.client(of: shop.acquirer)
+            defer { client.close() }
+            let day = try await client.payableDay(of: client.topology.slots.home(of: shop.acquirer))
+            let bill = try await client.registerBill(
+                name, at: shop.acquirer, on: day, merchant: shop.id, amount: units, currency: own, lifetime: lifetime)
+            let state = try await client.state(of: bill)
+            if state.isFinal { Terminal.note("this bill is \(state.name) already: a new one needs another name") }
+            code = try MerchantCode(of: bill, named: name)
+            billID = BillView(bill, named: name, state).id
+        }
+        // The till gets the code first, so it can close the bill whatever becomes of the notice.
+        let entered = amount == nil ? " --amount \(Money(1_999, currency: own.number).decimal)" : ""
+        try show(code.text(for: shop), for: "\(shop.name), \(shop.city)", example: "--from 17:9001\(entered)")
+        guard let billID, let payerCode else { return }
+        let gateway = try GatewayClient(as: shop.acquirer, options, address: gateway)
+        defer { gateway.close() }
+        try await gateway.call(.PUT, "/v1/bills/\(billID.percentEncoded)/payer-code", ["payerCode": payerCode])
     }
 
     /// - Parameters:
     ///   - owner: who shows the code.
-    ///   - options: an example of what somebody needs to pay with the code.
-    private func show(_ text: String, for owner: String, options: String) throws {
+    ///   - example: the options that somebody needs to pay with the code.
+    private func show(_ text: String, for owner: String, example: String) throws {
         guard let picture = QRCode(text) else {
             throw Failure(.invalidQRCode, "the text has \(text.utf8.count) bytes, too many for a QR code")
         }
         if let svg { try OutputFile.write(picture.svg, to: svg) }
         let lines = [
             picture.picture(hasColours: Terminal.hasColours), "The QR code of \(owner). To pay with it, for example:",
-            "  suanpan qr pay \(text.shellWord) \(options)",
+            "  suanpan qr pay \(text.shellWord) \(example)",
         ]
-        output.render(["code": text], text: lines.joined(separator: "\n"))
+        options.output.render(["code": text], text: lines.joined(separator: "\n"))
     }
 }

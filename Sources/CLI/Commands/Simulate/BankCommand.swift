@@ -18,7 +18,7 @@ struct BankCommand: AsyncParsableCommand {
 
             'suanpan cluster up' starts such banks by itself, unless the cluster was made with --no-authorisation. \
             To change their behaviour, first end them with 'suanpan cluster kill banks'. All of them keep the same \
-            agreements, which 'suanpan agreement show' lists.
+            agreements, in agreements.csv.
 
             Exit codes: 0 the time of --for is over, 130 interrupted.
 

@@ -1,61 +1,47 @@
-/// A merchant's bill, which any wallet may pay, but only one.
-public struct Bill: Hashable, Sendable {
-    /// The merchant's acquirer, whose shard decides the claims.
-    public let acquirer: ParticipantID
-    public let merchant: MerchantID
-    /// The bill can be claimed while this day is open.
-    public let day: BusinessDay
-    /// A number that tells the merchant's bills of one day apart.
-    public let number: UInt64
-
-    public init(acquirer: ParticipantID, merchant: MerchantID, day: BusinessDay, number: UInt64) {
-        self.acquirer = acquirer
-        self.merchant = merchant
-        self.day = day
-        self.number = number
-    }
-
-    /// The id of one of the bill's claims, from 0. Wallets try them in order.
-    public func claimID(_ position: Int) -> TransactionID {
-        let mixed = [merchant.rawValue, number, UInt64(position)].reduce(0 as UInt64) { sum, word in
-            var random = SeededRandom(seed: sum ^ word)
-            return random.next()
-        }
-        return TransactionID(debtor: acquirer, instructing: .none, day: day, sequence: mixed >> 17)
-    }
-}
-
 /// What a claim says: which payment is to pay a bill. The first claim with an id wins.
 public struct Claim: Hashable, Sendable {
-    public let bill: Bill
     /// The payment that is to pay the bill. Its instructing participant sends the claim.
     public let payment: TransactionID
+    /// The payment's kind, for which the sender needs the debtor's permission.
+    package let kindCode: UInt8
+    /// If the payment is a source leg, the participant that pays the destination leg; otherwise `none`.
+    public let provider: ParticipantID
     /// How long the payment has, from the ledger time of the claim, in units of 100 ms.
     public let hold: UInt16
 
     fileprivate static let holdField = Instruction.Field<UInt16>(offset: 52)
+    fileprivate static let kindField = Instruction.Field<UInt8>(offset: 80)
 
-    public init(_ bill: Bill, for payment: TransactionID, hold: UInt16) {
-        self.bill = bill
-        self.payment = payment
-        self.hold = hold
-    }
+    /// The claim with which an acquirer closes its bill. It names no payment, and no wallet passes it.
+    public static let closing = Claim(payment: .none, kindCode: 0, provider: .none, hold: 0)
+
+    /// The id of the payment that credits the acquirer.
+    public var credit: TransactionID { provider == .none ? payment : payment.destinationLeg(by: provider) }
 
     /// The `acceptBy` that the payment must have.
     ///
     /// - Parameter time: the ledger time of the claim.
-    public func acceptBy(claimedAt time: WallTime, in calendar: ClearingCalendar) -> UInt32 {
-        let end = time.rawValue / 1_000 + 100 * UInt64(hold)
-        let start = calendar.start(of: payment.day).rawValue / 1_000
+    public func acceptBy(for bill: Bill, claimedAt time: WallTime, in calendar: ClearingCalendar) -> UInt32 {
+        let end = min(time.milliseconds + 100 * UInt64(hold), bill.expiry.milliseconds)
+        let start = calendar.start(of: payment.day).milliseconds
         // 0 would mean no limit.
         return end > start ? UInt32(clamping: end - start) : 1
     }
 
     func error(in record: Instruction) -> String? {
-        let hasFields = payment.isOfPayment && bill.merchant != .zero && (1...Limits.longestTimeout).contains(hold)
-        if record.id.isClaim, hasFields, record == .claim(self, id: record.id) { return nil }
-        return "a claim has an id with instructing participant 0, the id of a payment, a hold of 1 to "
-            + "\(Limits.longestTimeout), a merchant, a bill's number, and nothing else"
+        let isPlain = InstructionKind(rawValue: kindCode)?.isPlain == true
+        let namesPayment = payment.isOfPayment && isPlain && (1...Limits.longestTimeout).contains(hold)
+        let isBare = record == .claim(self, id: record.id, secret: record.billSecret)
+        if record.id.isClaim, record.billSecret != 0, namesPayment || self == .closing, isBare { return nil }
+        return "a claim has an id with instructing participant 0 and a bill's secret; unless it closes the bill, also "
+            + "the id and kind of a payment, a hold of 1 to \(Limits.longestTimeout), and perhaps an FX provider"
+    }
+}
+
+extension Claim {
+    public init(for payment: Instruction, hold: UInt16) {
+        self.init(
+            payment: payment.id, kindCode: payment.kindCode, provider: payment.order?.provider ?? .none, hold: hold)
     }
 }
 
@@ -66,46 +52,55 @@ extension TransactionID {
 
 extension Instruction {
     /// Claims a bill. The payment may be sent only after this claim is `noted`.
-    public static func claim(_ claim: Claim, id: TransactionID) -> Instruction {
-        var record = Instruction(id: id, kind: .claim, amount: 0, currency: 0, creditor: .none)
+    public static func claim(_ claim: Claim, id: TransactionID, secret: UInt64) -> Instruction {
+        var record = Instruction(id: id, kind: .claim, amount: 0, currency: 0, creditor: claim.provider)
         record.relatedID = claim.payment
+        record[Claim.kindField] = claim.kindCode
         record[Claim.holdField] = claim.hold
-        record.merchant = claim.bill.merchant.rawValue
-        record.reference = claim.bill.number
+        record.billSecret = secret
         return record
     }
 
     /// What this claim says. `nil` = the record is not a claim.
     public var claim: Claim? {
         guard kind == .claim else { return nil }
-        let bill = Bill(acquirer: id.debtor, merchant: MerchantID(merchant), day: id.day, number: reference)
-        return Claim(bill, for: relatedID, hold: self[Claim.holdField])
+        return Claim(
+            payment: relatedID, kindCode: self[Claim.kindField], provider: creditor, hold: self[Claim.holdField])
     }
 
-    /// Asks for the outcome of the payment that another wallet's claim names. It changes nothing.
+    /// Asks for the outcome of the payment that a claim names, and whether it has the bill's terms. It changes nothing.
     ///
     /// - Parameter sender: a participant that the certificate names.
     public static func inquiry(
-        about payment: TransactionID, to merchant: MerchantID, acceptBy: UInt32, from sender: ParticipantID
+        about payment: TransactionID, for bill: Bill, acceptBy: UInt32, from sender: ParticipantID
     ) -> Instruction {
-        var record = Instruction(id: payment, kind: .inquiry, amount: 0, currency: 0, creditor: sender)
-        record.merchant = merchant.rawValue
+        var record = Instruction(
+            id: payment, kind: .inquiry, amount: bill.terms.amount, currency: bill.terms.currency, creditor: sender)
+        record.relatedID = bill.id
+        record.creditorAccount = bill.terms.account
+        record.merchant = bill.terms.merchant.rawValue
         record.acceptBy = acceptBy
         return record
     }
 
-    /// Whether this payment, or response to it, follows a claim. No other payment may resume it without a claim.
-    public var paysBill: Bool { acceptBy != 0 && (kind == .qrMerchantPresented && merchant != 0 || order != nil) }
+    /// Whether a record with the id of this inquiry follows the claim. With another deadline, it could be accepted
+    /// after somebody has passed the claim, so it must never count.
+    package func asksAbout(_ stored: Instruction) -> Bool { stored.bill == relatedID && stored.acceptBy == acceptBy }
 
-    /// Whether this inquiry is about the bill that a record with the same id pays.
-    package func asksAbout(_ stored: Instruction) -> Bool {
-        // A source leg names no merchant. Only the claim tells its exact deadline.
-        stored.paysBill && (stored.order != nil || stored.merchant == merchant) && stored.acceptBy == acceptBy
+    /// Whether a payment gives the acquirer what this inquiry says that the bill is for.
+    package func isSatisfied(by payment: Instruction) -> Bool {
+        // A destination leg names no merchant.
+        let isForMerchant = payment.merchant == merchant || payment.merchant == 0 && payment.sourceLegID != nil
+        return isForMerchant && payment.creditor == relatedID.debtor && payment.creditorAccount == creditorAccount
+            && payment.amount == amount && payment.currency == currency
     }
 
     var inquiryError: String? {
-        let bare = Self.inquiry(about: id, to: MerchantID(merchant), acceptBy: acceptBy, from: creditor)
-        if id.isOfPayment, creditor != .none, self == bare { return nil }
-        return "an inquiry has the id, merchant and acceptBy of a payment, its sender as creditor, and nothing else"
+        let isBare =
+            !needsAuthorisation && purpose | timeoutOrReason == 0 && debtorAccount | reference | agreement == 0
+            && digest == (0, 0, 0, 0)
+        if id.isOfPayment, relatedID.isBill, creditor != .none, acceptBy != 0, isBare { return nil }
+        return "an inquiry has the id and acceptBy of a payment, the id, merchant, account, amount and currency of its "
+            + "bill, its sender as creditor, and nothing else"
     }
 }

@@ -77,6 +77,11 @@ extension Instruction {
         destinationLeg[ExchangeOrder.sourceDayAndSequenceField] = id.dayAndSequence
         destinationLeg.creditorAccount = creditorAccount
         destinationLeg.digest = digest
+        if let bill {
+            // This leg pays the bill, so it must not outlast the claim either.
+            destinationLeg.bill = bill
+            destinationLeg.acceptBy = acceptBy
+        }
         return destinationLeg
     }
 

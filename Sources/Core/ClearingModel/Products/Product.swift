@@ -30,14 +30,18 @@ public enum InstructionKind: UInt8, Sendable, CaseIterable {
     case queryOrVoid = 32
     /// Names the payment that replaces a failed one. It moves no money.
     case note = 33
-    /// Names the payment that is to pay a merchant's bill. It moves no money.
+    /// Names the payment that is to pay a merchant's bill, or closes the bill. It moves no money.
     case claim = 34
     /// Asks for the outcome of the payment that a claim names. It changes nothing.
     case inquiry = 35
+    /// Registers a merchant's bill. It moves no money.
+    case bill = 38
+    /// Tells another participant something. It moves no money.
+    case notice = 42
 
     /// Whether an accepted instruction of this kind moves money from one participant to another.
     @inlinable public var isPayment: Bool { rawValue < InstructionKind.queryOrVoid.rawValue && !isCash }
-    /// Whether it is a payment without a related id, and without fields of its own.
+    /// Whether it is a payment without fields of its own. Its related id is zero, or that of a bill.
     @inlinable public var isPlain: Bool { rawValue <= InstructionKind.qrConsumerPresented.rawValue }
     /// Whether it changes a participant's prefunded balance at the settlement agent.
     @inlinable public var isCash: Bool { self == .deposit || self == .withdrawal }
@@ -53,12 +57,14 @@ public enum Product: Hashable, Sendable {
     case signing(Signing)
     /// A note that names the successor of a failed payment.
     case resumption(Resumption)
+    case bill(BillTerms)
     case claim(Claim)
     case inquiry
     /// The payer's payment to an FX provider.
     case sourceLeg(ExchangeOrder)
     /// The FX provider's payment to the payee, with the id of its source leg.
     case destinationLeg(of: TransactionID)
+    case notice(Notice)
     case deposit
     case withdrawal
     case queryOrVoid
@@ -84,8 +90,10 @@ extension Instruction {
         case .refund: refund.map(Product.refund)
         case .sign: signing.map(Product.signing)
         case .note: resumption.map(Product.resumption)
+        case .bill: billTerms.map(Product.bill)
         case .claim: claim.map(Product.claim)
         case .inquiry: .inquiry
+        case .notice: notice.map(Product.notice)
         case .deposit: .deposit
         case .withdrawal: .withdrawal
         case .queryOrVoid: .queryOrVoid
@@ -102,14 +110,19 @@ extension Instruction {
 
     /// The payment that this record refunds, that replaces a failed one, or that is to pay a bill; `nil` = the kind
     /// names none.
-    public var relatedPayment: TransactionID? { refund?.original ?? resumption?.successor ?? claim?.payment }
+    public var relatedPayment: TransactionID? {
+        claim == .closing ? nil : refund?.original ?? resumption?.successor ?? claim?.payment
+    }
 
     /// What is wrong in the fields that only this kind of record has, as a text for people; `nil` = nothing.
     package var productFieldError: String? {
         switch product {
+        case .notice(let notice): notice.error(in: self)
+        case nil where kind == .notice: "a notice has its subject, 1 to 5, in the purpose"
         case .refund(let refund): refund.error(in: self)
         case .signing(let signing): signing.error(in: self)
         case .resumption(let resumption): resumption.error(in: self)
+        case .bill(let terms): terms.error(in: self)
         case .claim(let claim): claim.error(in: self)
         case .inquiry: inquiryError
         default: nil
@@ -119,10 +132,11 @@ extension Instruction {
     /// Validates a record that is not a plain payment.
     @usableFromInline
     func productError(_ kind: InstructionKind, _ act: Act) -> RecordError? {
-        if id.debtor == .none || id.instructing == .none && kind != .claim { return .malformed }
+        if id.debtor == .none || id.instructing == .none && kind != .claim && kind != .bill { return .malformed }
         switch kind {
-        case .note, .claim, .inquiry: return productFieldError == nil ? nil : .malformed
+        case .note, .bill, .claim, .inquiry: return productFieldError == nil ? nil : .malformed
         case _ where id.isNote: return .notSupported
+        case .notice: return productFieldError == nil ? nil : .malformed
         case .refund, .sign: return productFieldError == nil ? authorisationError(act) : .malformed
         case _ where relatedID != .none: return .notSupported
         case .deposit, .withdrawal:

@@ -37,6 +37,7 @@ extension Instruction {
         // The shortest timeout, so that the bank's own response timeout applies.
         payment.timeoutOrReason = needsAuthorisation ? 1 : 0
         payment.acceptBy = 0
+        payment.bill = nil
         payment.debtorAccount = account ?? debtorAccount
         // An agreement belongs to one account at one bank. And a signing has no number before the bank's approval.
         let isElsewhere = id.debtor != self.id.debtor || payment.debtorAccount != debtorAccount

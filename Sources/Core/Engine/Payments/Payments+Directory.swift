@@ -2,9 +2,20 @@ import SuanpanClearingModel
 import SuanpanLedger
 import SuanpanWire
 
-/// Directory requests of operators and readers.
+/// Directory requests of operators, acquirers and readers.
 extension Payments {
     func changeDirectory(_ request: DirectoryChangeRequest, _ reply: ReplyAddress, _ connection: Connection) {
+        if let merchant = request.ownMerchant {
+            if let directory = directoryLeader, let error = directory.admit(merchant) {
+                // After a refusal, a gateway's client would hold back the requests of its other members too.
+                let failure = DirectoryChangeReply.Failure(change: 0, error: error)
+                return links.send(
+                    DirectoryChangeReply(version: directory.ledger.version, failures: [failure]), to: reply)
+            }
+            // Acquirers together leave most slots to the operators and the settlement agent.
+            _ = logCommand(for: reply, slots: Limits.directoryCommands / 4) { $0.add(request) }
+            return
+        }
         guard logCommand(for: reply, { $0.add(request) }) else { return }
         context.emit(
             .directoryChange, ["operator": connection.authority.summary, "changes": "\(request.changes.count)"])
@@ -12,9 +23,11 @@ extension Payments {
 
     /// Logs a command for the directory. The reply follows when the command is applied.
     ///
-    /// - Parameter add: puts the command into an entry; false if it does not fit.
+    /// - Parameters:
+    ///   - slots: the command is refused if so many others wait for the log.
+    ///   - add: puts the command into an entry; false if it does not fit.
     /// - Returns: false if the command was refused.
-    func logCommand(for reply: ReplyAddress, _ add: (inout EntryBuilder) -> Bool) -> Bool {
+    func logCommand(for reply: ReplyAddress, slots: Int = .max, _ add: (inout EntryBuilder) -> Bool) -> Bool {
         func refused(_ code: RefusalCode, _ message: String = "") -> Bool {
             replicas.refuse(reply, shard: .directory, code, message: message)
             return false
@@ -27,7 +40,7 @@ extension Payments {
         }
         // A settlement agent may repeat its commands without end. Half of the slots stay for operators.
         let isOperator = links.connections[reply.connection]?.authority.operatorName != nil
-        guard directory.waiting.count < Limits.directoryCommands / (isOperator ? 1 : 2),
+        guard directory.waiting.count < min(slots, Limits.directoryCommands / (isOperator ? 1 : 2)),
             directory.group.mayPropose(in: context)
         else { return refused(.overloaded) }
         var builder = EntryBuilder()

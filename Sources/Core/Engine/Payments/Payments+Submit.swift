@@ -195,6 +195,7 @@ extension Instruction {
         switch act {
         case .accept, .reject: authoriser ?? .none
         case .cancel: id.debtor
+        case .note where kind == .bill || claim == .closing: id.debtor
         case .note where kind == .claim: relatedID.instructing
         case .note where kind == .inquiry: creditor
         default: id.instructing
@@ -205,6 +206,7 @@ extension Instruction {
         switch act {
         case .accept, .reject: "authorises this payment"
         case .cancel: "is the debtor"
+        case .note where kind == .bill || claim == .closing: "is the acquirer"
         default: kind == .inquiry ? "inquires" : "instructs this payment"
         }
     }
@@ -213,17 +215,17 @@ extension Instruction {
     fileprivate var unsupportedPart: String {
         guard let kind else {
             return "there is no kind \(kindCode): payments have the kinds 1 to 5, 6 is a deposit, 7 a withdrawal, 8 a "
-                + "refund, 9 a signing, 32 makes an id void, 33 is a note, 34 a claim, 35 an inquiry, and an "
-                + "authorisation response has the payment's kind + 64 (approval), + 96 (cancellation) or + 128 "
-                + "(decline)"
+                + "refund, 9 a signing, 32 makes an id void, 33 is a note, 34 a claim, 35 an inquiry, 38 a bill, "
+                + "42 a notice, and an authorisation response has the payment's kind + 64 (approval), "
+                + "+ 96 (cancellation) or + 128 (decline)"
         }
-        if id.isNote, kind != .note { return "only a note has the highest bit of the sequence" }
+        if id.isNote, kind != .note { return "only a note or a bill has the highest bit of the sequence" }
         return "the flags must be 0, 1 or 2, and this kind of record has no related id"
     }
 
     /// What is wrong in the record, as a text for people.
     fileprivate var wrongPart: String {
-        if id.debtor == .none || id.instructing == .none && kind != .claim {
+        if id.debtor == .none || id.instructing == .none && kind != .claim && kind != .bill {
             return "the id has no debtor or no instructing participant"
         }
         if let wrong = productFieldError { return wrong }

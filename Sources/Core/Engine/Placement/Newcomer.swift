@@ -23,7 +23,7 @@ struct Admission: WireStruct {
 ///   empty disk ──┬── cluster init: prepare ──▶ prepared ──▶ start ───────▶ incarnation 1
 ///                ├── the directory's leader dials, and sends `Admission` ▶ the next incarnation
 ///                └── a restore sends the first map of an epoch ───────────▶ the incarnation in that map
-///   identity alone ── any peer dials, and sends `Admission` ─────────────▶ the same incarnation
+///   no map ── a peer of the disk's history dials, and sends `Admission` ─▶ the same incarnation
 /// ```
 /// It never founds a cluster by itself: only a person can tell a new cluster from one that has lost all disks.
 package final class Newcomer {
@@ -37,6 +37,8 @@ package final class Newcomer {
     private var connections = ConnectionTable()
     private var identity: ReplicaID?
     private var stored: MapFile?
+    /// The map in the file `epoch`, if the disk has data, and has lost its file `map`.
+    private var history: ClusterMap?
     private var isRead = false
     private var hasFailed = false
 
@@ -48,7 +50,10 @@ package final class Newcomer {
     /// What the node waits for, and what to do about it.
     package var waiting: String {
         if !isRead || result != nil { return "it is starting" }
-        if identity != nil { return "its file 'map' is missing or damaged; do: wait until a peer has sent the map" }
+        if identity != nil {
+            return "its file 'map' is missing or damaged; do: wait until a peer has sent the map. If the peers run, "
+                + "and none does, a recovery has left this disk out: \(Replicas.newDisk(for: node))"
+        }
         if stored != nil { return "the founding of the cluster was interrupted; do: suanpan cluster init" }
         return "its disk is empty; do: for a new cluster, suanpan cluster init; otherwise it joins by itself as soon "
             + "as the cluster has it in its map, and all its shards have a leader"
@@ -64,7 +69,12 @@ package final class Newcomer {
             let names = entries.map(\.name)
             read(.identity, among: names) { [unowned self] identityFile in
                 read(.map, among: names) { [unowned self] mapFile in
-                    found(identityFile, withExtendedLifetime(mapFile) { MapFile(mapFile.bytes) }, among: names)
+                    read(.epoch, among: names) { [unowned self] epochFile in
+                        let maps = [mapFile, epochFile].map { file in
+                            withExtendedLifetime(file) { MapFile(file.bytes) }
+                        }
+                        found(identityFile, maps[0], epochFile: maps[1], among: names)
+                    }
                 }
             }
         }
@@ -85,7 +95,7 @@ package final class Newcomer {
         }
     }
 
-    private func found(_ identityFile: Slab, _ mapFile: MapFile?, among names: [FileName]) {
+    private func found(_ identityFile: Slab, _ mapFile: MapFile?, epochFile: MapFile?, among names: [FileName]) {
         do throws(RecoveryError) {
             identity = try withExtendedLifetime(identityFile) { () throws(RecoveryError) in
                 try NodeIdentity.replica(in: identityFile.bytes, cluster: cluster, node: node)
@@ -93,14 +103,23 @@ package final class Newcomer {
         } catch {
             return fail("\(error)")
         }
-        let small: [FileName] = [.map, .mapTemporary, .identityTemporary]
-        if identity == nil, !names.allSatisfy(small.contains) {
+        let small: [FileName] = [.map, .mapTemporary, .epoch, .identityTemporary]
+        let others = names.filter { !small.contains($0) }
+        if identity == nil, !others.isEmpty {
             return fail(
                 "the data directory has files, and its file 'identity' is missing or damaged: check the disk, and "
                     + "empty the directory. The node then joins with a new incarnation")
         }
         if let other = mapFile?.map.topology.cluster, other != cluster {
             return fail("\(RecoveryError.foreignCluster(found: other, configured: cluster, file: .map))")
+        }
+        if mapFile == nil, others.contains(where: { $0 != .identity }) {
+            guard let epochFile else {
+                return fail(
+                    "the files 'map' and 'epoch' are both missing or damaged, so nobody knows to which history this "
+                        + "disk belongs: \(Replicas.newDisk(for: node))")
+            }
+            history = epochFile.map
         }
         isRead = true
         // Without an identity, any other map is left over from a disk that has lost its log.
@@ -136,7 +155,7 @@ package final class Newcomer {
     }
 
     private func store(_ file: MapFile, then: @escaping () -> Void) {
-        files.replace(.map, through: .mapTemporary, with: file.encoded) { [unowned self] error in
+        files.store(file, beginsEpoch: !file.isPrepared) { [unowned self] error in
             if let error { return fail(.failed(error), doing: "writing 'map'") }
             stored = file
             then()
@@ -210,7 +229,7 @@ package final class Newcomer {
             let admission = try Admission.decode(body)
             close(connection)
             guard !isBusy, admission.replica.node == node, identity ?? admission.replica == admission.replica,
-                admission.map.topology.cluster == cluster
+                admission.map.topology.cluster == cluster, continuesHistory(admission)
             else { return }
             begin(as: admission.replica, admission.map)
         case (.client, .found) where !isBusy: serve(try FoundRequest.decode(body), header.request, connection)
@@ -219,6 +238,14 @@ package final class Newcomer {
         case (.client, _) where header.type != .goodbye: send(unavailable, request: header.request, on: connection)
         default: close(connection)
         }
+    }
+
+    /// Whether the node would also have taken this map if it had not lost its own.
+    private func continuesHistory(_ admission: Admission) -> Bool {
+        guard let history else { return true }
+        let map = admission.map
+        return map.founding == history.founding && map.lineage.continues(history.lineage)
+            && map.admits(admission.replica, from: history.epoch)
     }
 
     private func greet(_ hello: Hello, _ connection: Connection) {

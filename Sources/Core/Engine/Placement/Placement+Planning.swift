@@ -104,7 +104,7 @@ extension Placement {
     /// the shard may need it.
     func meet(_ node: NodeID, as replica: ReplicaID?, on connection: Connection) {
         if let replica {
-            // Without its map, nobody knows the disk's epoch. But a recovery raises the incarnation of a lost disk.
+            // A recovery raises the incarnation of a lost disk. The newcomer itself compares the histories.
             guard context.map.epoch == .zero || replica.incarnation >= context.map.incarnation(of: node) else {
                 return links.dismiss(connection)
             }

@@ -48,16 +48,28 @@ final class Placement: NodePart {
         saveMap()
     }
 
-    /// Writes the file again if it is damaged or missing.
+    /// Writes the files `map` and `epoch` again if one of them is damaged or missing.
     func scrubMap() {
         guard files.isIdle else { return }
-        let bytes = MapFile(context.map).encoded
-        files.perform(.close(.map)) { _ in }
-        files.perform(.read(.map, offset: 0, count: bytes.count)) { [unowned self] result in
-            if case .bytes(let found) = result, found == Slab(bytes) { return }
-            files.replace(.map, through: .mapTemporary, with: bytes) { [unowned self] error in
-                if let error { context.emit(.mapNotWritten, ["error": "\(error)"]) }
+        let file = MapFile(context.map)
+        readIntact(.map) { [unowned self] map in
+            readIntact(.epoch) { [unowned self] epoch in
+                if map?.encoded == file.encoded, epoch?.map.lineage == file.map.lineage { return }
+                files.store(file, beginsEpoch: true) { [unowned self] error in
+                    if let error { context.emit(.mapNotWritten, ["error": "\(error)"]) }
+                }
             }
+        }
+    }
+
+    /// `then` gets `nil` unless both halves of the file are intact.
+    private func readIntact(_ name: FileName, then: @escaping (MapFile?) -> Void) {
+        files.perform(.close(name)) { _ in }
+        files.perform(.read(name, offset: 0, count: MapFile.maximumBytes)) { result in
+            guard case .bytes(let found) = result, let file = withExtendedLifetime(found, { MapFile(found.bytes) }),
+                found == Slab(file.encoded)
+            else { return then(nil) }
+            then(file)
         }
     }
 
@@ -65,12 +77,12 @@ final class Placement: NodePart {
     func saveMap() {
         guard context.newestMap.number > context.map.number, files.isIdle, now >= retryAt else { return }
         let map = context.newestMap
-        files.replace(.map, through: .mapTemporary, with: MapFile(map).encoded) { [unowned self] in
+        let beginsEpoch = map.epoch > context.map.epoch
+        files.store(MapFile(map), beginsEpoch: beginsEpoch) { [unowned self] in
             if let error = $0 {
                 retryAt = now + .seconds(1)
                 return context.emit(.mapNotWritten, ["map": "\(map.number)", "error": "\(error)"])
             }
-            let beginsEpoch = map.epoch > context.map.epoch
             context.map = map
             if beginsEpoch { enterEpoch() }
             followMap()

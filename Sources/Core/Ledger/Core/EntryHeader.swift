@@ -9,7 +9,7 @@ package struct EntryHeader: Hashable, Sendable {
     package static let size = 64
     /// The version of the formats of entries, states and memtables. Whoever changes it also changes
     /// `FileFormat.formatVersion`, so that a node does not start on an old disk.
-    package static let schema: UInt16 = 15
+    package static let schema: UInt16 = 16
 
     /// This flag is set if the entry closes the open credit batches after its records.
     package static let flushFlag: UInt32 = 1

@@ -38,7 +38,7 @@ struct RecordContext {
     let ledgerTime: UInt64
     let plainKinds = InstructionKinds.plain.rawValue
 
-    /// Whether a record is a plain payment, and `Instruction.error` finds nothing wrong with it.
+    /// Whether a record is a plain payment without a bill, and `Instruction.error` finds nothing wrong with it.
     @inline(__always)
     func isPlainPayment(_ record: RecordView) -> Bool {
         let id = record.id

@@ -32,6 +32,9 @@ extension ShardLedger {
     package static func compare(new: Instruction, stored: Instruction) -> SubmitStatus {
         if new.id != stored.id { return .chooseAnotherSequence }
         if new.kind == .queryOrVoid || stored.kind == .queryOrVoid { return .duplicate }
+        if new.kind == .inquiry { return new.isSatisfied(by: stored) ? .duplicate : .idConflict }
+        // A claim of another bill has this id.
+        if new.kind == .claim, new.billSecret != stored.billSecret { return .chooseAnotherSequence }
         return new.hasSameBody(as: stored) ? .duplicate : .idConflict
     }
 

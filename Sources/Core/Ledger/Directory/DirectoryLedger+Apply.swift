@@ -75,12 +75,12 @@ extension DirectoryLedger {
         guard failures.isEmpty else { return DirectoryChangeReply(version: version, failures: failures) }
         var changedMerchants: [Merchant] = []
         for change in changes {
-            if case .merchant(let merchant) = change {
-                changedMerchants.append(merchant)
-            } else if case .profile(let profile) = change {
+            switch change {
+            case .merchant(let merchant), .ownMerchant(let merchant): changedMerchants.append(merchant)
+            case .profile(let profile):
                 let id = profile.participant
                 profiles.store(ProfileRow(profile, after: profiles[id]), currency: participant(id)!.record.currency)
-            } else {
+            default:
                 version = version.next
                 store(resolved(change), version)
             }
@@ -127,7 +127,8 @@ extension DirectoryLedger {
         case .block(let block): store(block, version)
         // Every page of changes contains the calendar, so the history does not need it.
         case .calendar(let overrides): calendar.overrides = overrides
-        case .merchant, .defaulted, .standIn, .profile: preconditionFailure("this change is no record with a version")
+        case .merchant, .ownMerchant, .defaulted, .standIn, .profile:
+            preconditionFailure("this change is no record with a version")
         }
     }
 
@@ -180,7 +181,8 @@ extension DirectoryLedger {
             if max(overrides.heldFrom, overrides.openedThrough) > farthest { return .dayOutOfReach }
         case .merchant(let merchant):
             if let error = error(in: merchant, new) { return error }
-            if !merchants.contains(merchant.id) { new.merchants.insert(merchant.id) }
+            if merchants[merchant.id] == nil { new.merchants.insert(merchant.id) }
+        case .ownMerchant(let merchant): return error(inOwn: merchant) ?? error(in: .merchant(merchant), &new)
         case .defaulted(let id, _), .standIn(let id, _): if known(id, new) == nil { return .unknownDebtor }
         case .profile(let profile): return add(profile, to: &new)
         case .block(let block): return add(block, to: &new)
@@ -192,7 +194,7 @@ extension DirectoryLedger {
         let id = profile.participant
         guard profile.error == nil else { return .invalidProfile }
         guard let currency = known(id, new)?.currency else { return .unknownParticipant }
-        for identifier in profile.identifiers {
+        for identifier in profile.lastingIdentifiers {
             let key = IdentifierKey(identifier: identifier, currency: currency)
             guard let owner = new.profiles.owners[key] ?? profiles.owners[key], owner != id else { continue }
             return .identifierTaken
@@ -253,10 +255,22 @@ extension DirectoryLedger {
         return nil
     }
 
+    /// What only an operator may do to a merchant. The leader has checked that the acquirer is the sender.
+    private func error(inOwn merchant: Merchant) -> DirectoryError? {
+        guard let acquirer = participant(merchant.acquirer)?.record else { return .unknownAcquirer }
+        guard acquirer.status.mayReceive else { return .acquirerSuspended }
+        let before = merchants[merchant.id]
+        let isOwn = before.map { $0.acquirer == acquirer.id }
+        guard isOwn ?? acquirer.id.merchantNumbers.contains(merchant.id.rawValue) else { return .notOwnMerchant }
+        if before?.status == .suspended || merchant.status == .suspended { return .merchantSuspended }
+        // No block can stop the payments to token 0.
+        return merchant.account == 0 ? .invalidMerchant : nil
+    }
+
     private func error(in merchant: Merchant, _ new: Additions) -> DirectoryError? {
         guard merchant.isValid else { return .invalidMerchant }
         guard known(merchant.acquirer, new) != nil else { return .unknownAcquirer }
-        if !merchants.contains(merchant.id), !new.merchants.contains(merchant.id) {
+        if merchants[merchant.id] == nil, !new.merchants.contains(merchant.id) {
             if merchants.rows.count + new.merchants.count >= Limits.maximumMerchants { return .tooManyMerchants }
         }
         return nil

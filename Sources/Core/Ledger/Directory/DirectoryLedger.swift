@@ -100,6 +100,8 @@ package final class DirectoryLedger {
         case .permissions: return page(permissionList) { .permission($0) }
         case .blocks: return listBlocks(request)
         case .profiles: return listProfiles(request)
+        case .wallets:
+            return DirectoryListReply(version: version, next: 0, items: profiles.wallets.map { .profile($0) })
         case .merchants:
             let found = merchants.page(after: MerchantID(request.cursor), atMost: request.maximumItems)
             let next = found.endIndex < merchants.rows.endIndex ? found.last : nil

@@ -12,9 +12,9 @@ struct MerchantTable: WireStruct {
         try coder.check(zip(rows, rows.dropFirst()).allSatisfy { $0.id < $1.id }, "order of merchants", rows.count)
     }
 
-    func contains(_ id: MerchantID) -> Bool {
+    subscript(id: MerchantID) -> Merchant? {
         let position = rows.partitionPoint { $0.id < id }
-        return position < rows.count && rows[position].id == id
+        return position < rows.count && rows[position].id == id ? rows[position] : nil
     }
 
     /// The merchants whose ids are higher than this one. O(log merchants).
@@ -28,6 +28,12 @@ struct MerchantTable: WireStruct {
     /// O(merchants) for all changes together. One insertion after the other would take too long.
     mutating func merge(_ changes: [Merchant]) {
         guard !changes.isEmpty else { return }
+        // Acquirers send their changes one by one, and must not make the event loop copy the table each time.
+        if changes.count == 1, let one = changes.first {
+            let position = rows.partitionPoint { $0.id < one.id }
+            if self[one.id] == nil { rows.insert(one, at: position) } else { rows[position] = one }
+            return
+        }
         var merged: [Merchant] = []
         merged.reserveCapacity(rows.count + changes.count)
         var rest = rows[...]

@@ -1,7 +1,7 @@
 import SuanpanClearingModel
 import SuanpanWire
 
-/// A profile, with every BIC and member id that its participant has ever had, oldest first.
+/// A profile, with every BIC, member id and code prefix that its participant has ever had, oldest first.
 struct ProfileRow: WireStruct {
     var profile: ParticipantProfile
     var identifiers: [String]
@@ -10,7 +10,7 @@ struct ProfileRow: WireStruct {
     init(_ profile: ParticipantProfile, after before: ProfileRow?) {
         let known = before?.identifiers ?? []
         self.profile = profile
-        identifiers = known + profile.identifiers.filter { !known.contains($0) }
+        identifiers = known + profile.lastingIdentifiers.filter { !known.contains($0) }
     }
 
     static let blank = ProfileRow(.blank, after: nil)
@@ -25,6 +25,12 @@ struct ProfileRow: WireStruct {
 struct IdentifierKey: Hashable {
     var identifier: String
     var currency: UInt16
+
+    init(identifier: String, currency: UInt16) {
+        self.identifier = identifier
+        // Only a code prefix is so short, and a payer's code names no currency.
+        self.currency = identifier.utf8.count == 2 ? 0 : currency
+    }
 }
 
 /// All profiles, ascending by participant. Only the directory has this table.
@@ -35,6 +41,14 @@ struct ProfileTable {
     subscript(id: ParticipantID) -> ProfileRow? {
         rows[rows.partitionPoint { $0.profile.participant < id }...].first.flatMap {
             $0.profile.participant == id ? $0 : nil
+        }
+    }
+
+    /// The profiles that have a code prefix, ascending by prefix.
+    var wallets: [ParticipantProfile] {
+        ParticipantProfile.codePrefixes.compactMap { prefix in
+            let profile = owners[IdentifierKey(identifier: prefix, currency: 0)].flatMap { self[$0]?.profile }
+            return profile?.codePrefix == prefix ? profile : nil
         }
     }
 

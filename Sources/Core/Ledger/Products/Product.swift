@@ -20,14 +20,16 @@ extension ShardLedger {
         case .refund(let refund): decide(refund, in: record, context)
         case .signing: decideSigning(record, context)
         case .resumption(let resumption): decide(resumption, record.fact)
-        // The index makes the first claim the only one.
-        case .claim: .noted
+        case .bill: .noted
+        case .claim(let claim): decide(claim, at: record.view.id.debtor, context)
         // The payment that the inquiry asks about has not arrived. This outcome is not stored, so the id stays free.
         case .inquiry: .notReserved
+        case .notice(let notice): decide(notice, from: record.view.id.instructing)
         case .deposit, .withdrawal: decideCash(record.view.instruction)
         case .queryOrVoid: .voided
-        // The legs of an exchange are plain payments, and an unknown kind is not valid. So none of these gets here.
-        case .payment, .sourceLeg, .destinationLeg, nil: .unsupported
+        // These get here only if they name a bill.
+        case .payment, .sourceLeg, .destinationLeg: decideBillPayment(record, context)
+        case nil: .unsupported
         }
     }
 

@@ -97,7 +97,7 @@ final class LogReplay {
             case .spareSegment: spareSize = Int(file.size)
             case .checkpointTemporary, .snapshotIncoming, .identityTemporary:
                 disk.emit(.remove(file.name), .read, .ignore)
-            case .identity, .map, .mapTemporary, .run, .runTemporary: break
+            case .identity, .map, .mapTemporary, .epoch, .run, .runTemporary: break
             }
         }
         segmentFiles.sort { $0.number < $1.number }

@@ -30,7 +30,7 @@ struct ProgramLedger {
         }
         for event in batch.events {
             let record = event.payment
-            guard let outcome = event.decision.outcome, outcome.isKept else { continue }
+            guard let outcome = event.decision.outcome, outcome.isKept, record.kind != .notice else { continue }
             let earlier = entries[record.id]?.payment
             var payment = ProgramRecord.Payment(
                 id: "\(record.id)", instructing: record.id.instructing, creditor: record.creditor, outcome: outcome,

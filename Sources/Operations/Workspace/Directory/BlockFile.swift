@@ -47,18 +47,17 @@ package enum BlockFile {
     package static func csv(_ blocks: [AccountBlock]) -> String {
         var file = CSVWriter(["participant", "accountToken", "scope"])
         for one in blocks {
-            file.append(["\(one.participant)", "0x" + one.account.zeroPadded(16, radix: 16), "\(one.scope)"])
+            file.append(["\(one.participant)", one.account.tokenText, "\(one.scope)"])
         }
         return file.text
     }
 
-    /// Reads a token as the archive has it (signed), as a payment shows it (unsigned), or as 0x and 16 hexadecimal
-    /// digits. `nil` = it is something else, or 0.
+    /// Reads a token as it is written, or as the number in a column of SQL. `nil` = it is something else, or 0.
     package static func token(_ text: String) -> UInt64? {
         // No token is written with a leading zero, but many account numbers are.
         let token =
             if text.hasPrefix("0") {
-                text.hasPrefix("0x") && text.count == 18 ? UInt64(text.dropFirst(2), radix: 16) : nil
+                UInt64(tokenText: text)
             } else {
                 UInt64(text) ?? Int64(text).map { UInt64(bitPattern: $0) }
             }

@@ -31,6 +31,8 @@ extension DirectoryFile {
             case (.profile(var new), .profile(let old)?):
                 if !named.contains("name") { new.name = old.name }
                 if !named.contains("bic") { new.bic = old.bic }
+                if !named.contains("codePrefix") { new.codePrefix = old.codePrefix }
+                if !named.contains("repairUrl") { new.repairURL = old.repairURL }
                 if !named.contains("memberId") {
                     new.clearingSystem = old.clearingSystem
                     new.memberID = old.memberID
@@ -89,12 +91,9 @@ extension DirectoryFile {
                 ("netDebitCap", "\(Money(one.netDebitCap, currency: one.currency))"),
                 ("responseTimeoutMs", "\(Int(one.responseTimeout) * 100)"),
             ]
-        case .profile(let one):
-            zip(profileColumns, [one.name, one.bic, one.clearingSystem, one.memberID]).map {
-                ($0, $1.isEmpty ? noValue : $1)
-            }
+        case .profile(let one): zip(profileColumns, one.texts).map { ($0, $1.isEmpty ? noValue : $1) }
         case .permission(let one): fields(csv: csv([one]))
-        case .merchant(let one): fields(csv: csv([one]))
+        case .merchant(let one), .ownMerchant(let one): fields(csv: csv([one]))
         case .calendar, .defaulted, .standIn, .block: []
         }
     }

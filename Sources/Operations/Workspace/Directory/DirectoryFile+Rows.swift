@@ -105,7 +105,8 @@ struct RowReader {
         let texts = DirectoryFile.profileColumns.map { field($0)?.text ?? "" }
         guard texts.contains(where: { !$0.isEmpty }) else { return nil }
         let whole = ParticipantProfile(
-            participant: participant, name: texts[0], bic: texts[1], clearingSystem: texts[2], memberID: texts[3])
+            participant: participant, name: texts[0], bic: texts[1], clearingSystem: texts[2], memberID: texts[3],
+            codePrefix: texts[4], repairURL: texts[5])
         // Each part is checked alone, so that an error names its column. A row without a name keeps the present one.
         let valid = ParticipantProfile(participant: participant, name: "-")
         var name = valid
@@ -116,7 +117,12 @@ struct RowReader {
         member.clearingSystem = whole.clearingSystem
         member.memberID = whole.memberID
         let memberColumn = member.error == .clearingSystem ? "clearingSystem" : "memberId"
-        for (column, part) in [("name", name), ("bic", bic), (memberColumn, member)] {
+        let parts = [
+            ("name", name), ("bic", bic), (memberColumn, member),
+            ("codePrefix", ParticipantProfile(participant: participant, name: "-", codePrefix: whole.codePrefix)),
+            ("repairUrl", ParticipantProfile(participant: participant, name: "-", repairURL: whole.repairURL)),
+        ]
+        for (column, part) in parts {
             if let reason = part.inputError { report(column, reason) }
         }
         return whole
@@ -206,7 +212,7 @@ struct RowReader {
     private mutating func token(at acquirer: ParticipantID, key: AccountKey?) -> UInt64? {
         guard let account = field("account")?.text else {
             guard let text = field("accountToken")?.text else { return wrong("account", "give the merchant's account") }
-            if text.hasPrefix("0x"), text.count == 18, let token = UInt64(text.dropFirst(2), radix: 16) { return token }
+            if let token = UInt64(tokenText: text) { return token }
             return wrong("accountToken", "a token has 0x and 16 hexadecimal digits; an account goes into 'account'")
         }
         if field("accountToken") != nil { return wrong("account", "give account or accountToken, not both") }
@@ -273,6 +279,11 @@ extension String {
     }
 }
 
+extension ParticipantProfile {
+    /// The values of `DirectoryFile.profileColumns`.
+    var texts: [String] { [name, bic, clearingSystem, memberID, codePrefix, repairURL] }
+}
+
 extension Permission {
     var kindNames: [String] { InstructionKind.allCases.filter { kinds.contains(InstructionKinds($0)) }.map { "\($0)" } }
 }
@@ -300,11 +311,11 @@ extension DirectoryFile {
     package static func csv(_ participants: [Participant], profiles: [ParticipantProfile] = []) -> String {
         let profiles = ParticipantNames(profiles)
         return csv(participantColumns, participants) { one in
-            let profile = profiles[one.id].map { [$0.name, $0.bic, $0.clearingSystem, $0.memberID] }
+            let profile = profiles[one.id] ?? ParticipantProfile(participant: one.id, name: "")
             return [
                 "\(one.id)", "\(one.kind)", "\(one.status)", Money.letters(one.currency), "\(one.netDebitCap)",
                 "\(Int(one.responseTimeout) * 100)",
-            ] + (profile ?? ["", "", "", ""])
+            ] + profile.texts
         }
     }
 
@@ -320,7 +331,7 @@ extension DirectoryFile {
         csv(merchantColumns, merchants) { one in
             // A spreadsheet would round a token that looks like a number.
             [
-                "\(one.id)", "\(one.acquirer)", "0x" + one.account.zeroPadded(16, radix: 16), "\(one.category)",
+                "\(one.id)", "\(one.acquirer)", one.account.tokenText, "\(one.category)",
                 one.name,
                 one.city, "\(one.status)", one.country, one.latinName, one.latinCity,
             ]

@@ -10,7 +10,7 @@ import SuanpanWire
 /// The first line names the columns, in any order. A file contains only one of the three:
 ///
 /// ```
-/// id,kind,status,currency,netDebitCap…,responseTimeoutMs,name,bic,clearingSystem,memberId
+/// id,kind,status,currency,netDebitCap…,responseTimeoutMs,name,bic,clearingSystem,memberId,codePrefix,repairUrl
 /// instructing,debtors,kinds,maximumAmount…,floorLimit…,dailyCap…,reservedCap…,status
 /// merchant,acquirer,account,category,name,city,status,country,latinName,latinCity
 /// ```
@@ -28,7 +28,7 @@ package struct DirectoryFile: Sendable {
     private var currencies: [CurrencyCode?] = []
 
     static let amounts: Set = ["netDebitCap", "maximumAmount", "floorLimit", "dailyCap", "reservedCap"]
-    static let profileColumns = ["name", "bic", "clearingSystem", "memberId"]
+    static let profileColumns = ["name", "bic", "clearingSystem", "memberId", "codePrefix", "repairUrl"]
     static let participantColumns =
         ["id", "kind", "status", "currency", "netDebitCap", "responseTimeoutMs"] + profileColumns
     static let permissionColumns = [
@@ -196,11 +196,11 @@ package struct DirectoryFile: Sendable {
         switch change {
         case .participant(let participant): "participant \(participant.id)"
         case .permission(let permission): RowReader.key(permission.instructing, permission.debtors)
-        case .merchant(let merchant): "merchant \(merchant.id)"
+        case .merchant(let merchant), .ownMerchant(let merchant): "merchant \(merchant.id)"
         case .profile(let profile): "profile of \(profile.participant)"
         case .defaulted(let id, _): "default of \(id)"
         case .standIn(let id, _): "stand-in of \(id)"
-        case .block(let block): "block of token \(Int64(bitPattern: block.account)) at \(block.participant)"
+        case .block(let block): "block of token \(block.account.tokenText) at \(block.participant)"
         case .calendar: "calendar"
         }
     }
@@ -228,7 +228,10 @@ package struct DirectoryFile: Sendable {
         var owners: [String: ParticipantID] = [:]
         func identifiers(_ profile: ParticipantProfile) -> [(column: String, text: String)] {
             let currency = Money.letters(known[profile.participant]?.currency ?? 0)
-            return profile.identifiers.map { ($0.contains(":") ? "memberId" : "bic", "\($0) in \(currency)") }
+            return profile.lastingIdentifiers.map {
+                if $0 == profile.codePrefix { return ("codePrefix", $0) }
+                return ($0.contains(":") ? "memberId" : "bic", "\($0) in \(currency)")
+            }
         }
         for profile in profiles {
             for identifier in identifiers(profile) { owners[identifier.text] = profile.participant }
@@ -272,7 +275,7 @@ package struct DirectoryFile: Sendable {
                 allPermissions.insert(Self.key(change))
             case .profile(let profile):
                 if profile.name.isEmpty {
-                    report("name", because: "a participant with a BIC or member id needs a name")
+                    report("name", because: "a participant with a BIC or another field of a profile needs a name")
                 }
                 for (column, text) in identifiers(profile) {
                     let owner = owners[text, default: profile.participant]
@@ -281,7 +284,7 @@ package struct DirectoryFile: Sendable {
                         report(column, because: "\(text) belongs to participant \(owner)")
                     }
                 }
-            case .merchant(let merchant):
+            case .merchant(let merchant), .ownMerchant(let merchant):
                 if known[merchant.acquirer] == nil { report("acquirer", .unknownAcquirer) }
                 allMerchants.insert(merchant.id)
             case .calendar, .defaulted, .standIn, .block: break

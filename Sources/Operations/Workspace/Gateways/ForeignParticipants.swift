@@ -9,10 +9,12 @@ package struct ForeignParticipants: Codable, Hashable, Sendable {
     package static let currency: UInt16 = 978
     /// A shop whose acquirer is the second gateway bank. So it can refund over HTTPS.
     package static let merchant = MerchantID(5_005)
+    /// A shop abroad. The foreign wallet is its acquirer, so it is paid in euros.
+    package static let merchantAbroad = MerchantID(5_006)
 
     /// The foreign wallet. It pays in euros, and uses the gateways.
     package let wallet: ParticipantID
-    /// The FX provider's participants: one gets the wallet's euros, and one pays yuan.
+    /// The FX provider's participants: one for euros, and one for yuan.
     package let foreignProvider, domesticProvider: ParticipantID
     /// The card network pays in yuan. The 16 institutions and the two gateway banks may debit it, always with
     /// authorisation.
@@ -28,13 +30,16 @@ package struct ForeignParticipants: Codable, Hashable, Sendable {
         cardNetwork = ids[3]
     }
 
-    /// EUR 1.00 buys CNY 7.75. Above CNY 200.00, the fee is 3%.
+    /// EUR 1.00 buys CNY 7.75, and costs CNY 7.85. Above CNY 200.00 or EUR 25.00, the fee is 3%.
     static var rates: RateTable {
         let rate = Rate(
             validFrom: WallTime(milliseconds: 1_577_836_800_000), from: CurrencyCode(number: currency)!,
             to: CurrencyCode(number: Population.currency)!, numerator: 100, denominator: 775, fee: 300,
             freeUpTo: 20_000, largest: largestPayment)
-        return RateTable([rate])
+        let back = Rate(
+            validFrom: rate.validFrom, from: rate.to, to: rate.from, numerator: 785, denominator: 100, fee: 300,
+            freeUpTo: 2_500, largest: 450_000)
+        return RateTable([rate, back])
     }
 
     /// CNY 35,000.00, for wallets and cards.
@@ -68,7 +73,10 @@ package struct ForeignParticipants: Codable, Hashable, Sendable {
         let shop = Merchant(
             id: Self.merchant, acquirer: gatewayBanks[1], account: 9_005, category: 5_499, name: "West Lake Tea House",
             city: "Hangzhou")
-        return changes + [.merchant(shop)]
+        let abroad = Merchant(
+            id: Self.merchantAbroad, acquirer: wallet, account: 9_006, category: 5_812, name: "Kaffeehaus am Main",
+            city: "Frankfurt", country: "DE")
+        return changes + [.merchant(shop), .merchant(abroad)]
     }
 }
 

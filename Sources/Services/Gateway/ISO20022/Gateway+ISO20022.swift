@@ -29,6 +29,7 @@ extension Gateway {
                 case .transfers(let transfers): try await pay(transfers, in: inbound.id ?? "", call, wait: wait)
                 case .returns(let returns): try await refund(returns, call, wait: wait)
                 case .statuses(let enquiries): try await respond(to: enquiries, call, wait: wait)
+                case .recalls(let steps): try await pass(on: steps, call, wait: wait)
                 }
             reply = .statusReport(time: Clocks.wall(), about: (inbound.id ?? "", inbound.definition), statuses)
             response = HTTPResponse("", type: "", status: statuses.contains { $0.code == .pending } ? .accepted : .ok)
@@ -179,6 +180,58 @@ extension Gateway {
         }
         if undecided.count == statuses.count { throw undecided[0] }
         return statuses
+    }
+
+    // MARK: - camt.056 and camt.029
+
+    private func pass(on steps: [RecallStep], _ call: Call, wait: Duration) async throws -> [TransactionStatus] {
+        let submissions = try await steps.concurrentMap { try await self.submission($0, call) }
+        try Self.requireDistinct(submissions, paths: steps.map(\.path))
+        let end = ContinuousClock.now + wait
+        let results = await submissions.concurrentResults {
+            try await self.send(notice: $0, wait: ContinuousClock.now.duration(to: end))
+        }
+        if results.allSatisfy({ (try? $0.get()) == nil }) { _ = try results[0].get() }
+        return zip(steps, results).map { step, result in
+            var status =
+                switch result {
+                case .success(let notice): TransactionStatus(ofNotice: notice.outcome, isFinal: notice.isFinal)
+                case .failure(let error): TransactionStatus(.pending, because: MessageError(Problem(error)))
+                }
+            status.identification.instruction = step.reference
+            return status
+        }
+    }
+
+    private func submission(_ step: RecallStep, _ call: Call) async throws -> Submission {
+        var order: NoticeOrder
+        let sender: ParticipantID
+        let concerned: TransactionID
+        switch step.kind {
+        case .request(let reference, let caseID):
+            let paid = try await recalled(by: reference, call).record
+            guard let currency = CurrencyCode(number: paid.currency) else {
+                throw MessageError(.invalidCurrency, "the original has no currency of ISO 4217", at: step.path)
+            }
+            order = NoticeOrder(.recall, to: paid.creditor, amount: paid.amount, currency: currency)
+            order.about = PaymentID(paid.id)
+            order.content.caseID = TextForm.name.cleaned(caseID)
+            sender = paid.id.debtor
+            concerned = paid.id
+        case .refusal(let recall, let agent):
+            guard let request = try await receivedRecall(recall, by: agent, call, at: step.path),
+                let refusal = NoticeOrder(refusing: request)
+            else { throw MessageError(.originalUnknown, "you have received no recall with this case", at: step.path) }
+            order = refusal
+            sender = request.record.creditor
+            concerned = recall
+        }
+        order.content.reason = step.reason.code
+        order.text = TextForm.remittance.cleaned(step.reason.text)
+        // A bank may number its recalls as it numbers its payments. The notice must not take the id of one.
+        let reference = Identification.derived(from: "\(order.content.subject) \(concerned) \(step.reference)")
+        let id = PaymentID(sender: sender, day: step.day(in: reader.topology.calendar), isoReference: reference)
+        return try order.submission(id, key: key)
     }
 
     // MARK: - pacs.002 and pacs.028

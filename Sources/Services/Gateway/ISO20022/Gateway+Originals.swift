@@ -5,7 +5,7 @@ import SuanpanGatewayStore
 import SuanpanISO20022
 import SuanpanProducts
 
-/// Finds the payment that a pacs.002, pacs.004 or pacs.028 means. They seldom have its agents and its date.
+/// Finds the payment that a pacs.002, pacs.004, pacs.028 or camt.056 means. They seldom have its agents and its date.
 ///
 /// A payer chooses all references but the MsgId of the gateway, and may copy those of another bank. So only payments
 /// count that the ledger has shown to the caller, and of them only those that the message can mean.
@@ -59,6 +59,27 @@ extension Gateway {
         return try Self.only(found, refund.original)
     }
 
+    /// The payment of the caller that a camt.056 means.
+    func recalled(by reference: OriginalReference, _ call: Call) async throws -> PaymentView {
+        let found = try await payments(fitting: reference, call, days: messageDays, mayBeOwn: true) { record, party in
+            record.id.debtor == party && RefundRefusal(record) == nil
+        }
+        return try Self.only(found.filter { $0.status == .accepted }, reference)
+    }
+
+    /// The recall with this id, if one of the caller's participants has received it.
+    func receivedRecall(_ id: TransactionID, by agent: Agent?, _ call: Call, at path: String) async throws
+        -> NoticeView?
+    {
+        for party in try await senders(named: agent, call, at: path) {
+            do {
+                let request = try await notice(PaymentID(id), to: party)
+                if request.content.subject == .recall { return request }
+            } catch let problem as Problem where problem.code == .notFound {}
+        }
+        return nil
+    }
+
     private static func only(_ found: [PaymentView], _ reference: OriginalReference) throws -> PaymentView {
         guard found.count <= 1 else { throw reference.ambiguity }
         guard let payment = found.first else {
@@ -103,16 +124,20 @@ extension Gateway {
 
     /// The caller's participants among whose payments the original is.
     func senders(of reference: OriginalReference, _ call: Call) async throws -> [ParticipantID] {
-        guard let sender = reference.sender else {
+        try await senders(named: reference.sender, call, at: reference.path)
+    }
+
+    private func senders(named sender: Agent?, _ call: Call, at path: String) async throws -> [ParticipantID] {
+        guard let sender else {
             if call.parties.count == 1 { return call.parties }
-            throw MessageError(.missingElement, "give InstgAgt: you act for several participants", at: reference.path)
+            throw MessageError(.missingElement, "give InstgAgt or Assgnr: you act for several participants", at: path)
         }
         let agents = try await agentCache.agents(of: self) { !$0.participants(sender).isEmpty }
-        return try call.senders(sender, in: nil, agents, at: reference.path)
+        return try call.senders(sender, in: nil, agents, at: path)
     }
 
     /// As the cluster has it now, or as the inbox has it if the cluster has forgotten it.
-    private func payment(
+    func payment(
         _ id: TransactionID, of party: ParticipantID, with client: SuanpanClient
     ) async throws -> PaymentView? {
         guard id.debtor != .none, id.instructing != .none, !id.isNote else { return nil }

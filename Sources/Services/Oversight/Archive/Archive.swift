@@ -5,11 +5,28 @@ import SuanpanCommandSupport
 import SuanpanEmbedded
 import SuanpanText
 
-/// The exported files, for reading. SQL sees the views of `cluster/oversight/views/duckdb.sql`. They show the windows
-/// that were complete and undamaged when this value was made.
+/// The exported files, for reading. SQL sees the views of `cluster/oversight/views/duckdb.sql`. They show the files
+/// that were in the scope, and undamaged, when this value was made.
 package struct Archive: Sendable {
+    package enum Scope: Hashable, Sendable {
+        case complete
+        /// Also the windows that are not compared with their reports yet. Their outcomes are provisional.
+        case all
+        /// Like `all`, but only the parts that the exporter has written since this time.
+        case written(since: WallTime)
+    }
+
+    /// What the view `outcomes` has. The times are ledger times, and `nil` if there is no such outcome.
+    package struct Extent: Decodable, Sendable {
+        package let outcomes, provisional: Int
+        package let firstProvisional, last: WallTime?
+        /// The shards whose last outcome is more than a minute before `last`.
+        package let silentShards: [ShardID]
+    }
+
     /// The tables that are stored with each window.
     package static let tables = ["reports", "positions", "participants", "merchants"]
+    static let directoryTables = ["participants", "merchants"]
 
     /// An absolute path.
     package let folder: String
@@ -22,25 +39,34 @@ package struct Archive: Sendable {
     package private(set) var outcomeCount = 0
     /// DuckDB writes to temporary files what does not fit.
     package var memoryLimit = "1500MB"
-    private var manifests: [Manifest] = []
+    private var parts: [String] = []
     private let lostParts: [String]
+    /// The outcomes of later windows are provisional.
+    let checked: WindowID
+    let scope: Scope
     package let cluster: ClusterID?
 
     /// - Parameter hashesAll: otherwise only files are hashed that were touched after their manifest.
-    package init(folder path: String, hashesAll: Bool = false) throws {
+    package init(folder path: String, scope: Scope = .complete, hashesAll: Bool = false) throws {
         let files = ArchiveFolder(path)
         guard let progress = try files.load(ExportProgress.self, from: "cursor") else {
             throw Failure(.notFound, "no archive in \(path): run 'suanpan oversight export --once', or give --archive")
         }
         folder = files.path
-        duckDB = try DuckDB()
+        checked = progress.checked
+        self.scope = scope
+        duckDB = try DuckDB().working(in: files)
         cluster = ClusterID(String(progress.cursor.prefix(32)))
         lostParts = try files.numbered(Epoch.self, in: "lost").flatMap { _, epoch in
             try files.names(in: epoch).filter { $0.hasSuffix(".parquet") }.map { "\(epoch)/\($0)" }
         }
         gaps = try files.load([Gap].self, from: "gaps") ?? []
         let known = gaps
-        for window in WindowID(1).through(progress.checked) {
+        func isInScope(_ file: String) -> Bool {
+            guard case .written(let since) = scope else { return true }
+            return files.status(file)?.changed ?? .zero >= .microseconds(since.rawValue)
+        }
+        for window in WindowID(1).through(progress.checked) where isInScope(ArchiveFolder.manifest(window)) {
             guard let manifest = try? files.load(Manifest.self, from: ArchiveFolder.manifest(window)) else {
                 let isKnown = known.contains { ($0.first...$0.last).contains(window) }
                 if !isKnown { gaps.add(window, "the manifest is missing or damaged") }
@@ -49,33 +75,40 @@ package struct Archive: Sendable {
             if let damage = manifest.damage(in: files, hashesAll: hashesAll) {
                 gaps.add(window, damage)
             } else {
-                manifests.append(manifest)
+                parts += manifest.files.map(\.path).filter { $0.hasPrefix("payments/") && isInScope($0) }
                 completeWindows.append(window)
                 outcomeCount += manifest.outcomes
             }
         }
+        if scope != .complete { parts += try files.uncheckedParts(at: progress).confirmed.filter(isInScope) }
     }
 
-    /// The absolute paths of the files behind a view: `outcomes`, `lost`, or one of `tables`. Participants and
-    /// merchants are those of the newest window. The first file is empty, and gives the columns their types.
+    /// The relative paths of the files behind a view: `outcomes`, `lost`, or one of `tables`. Participants and
+    /// merchants are the newest in the scope. The first file is empty, and gives the columns their types.
     package func files(of view: String) -> [String] {
-        if view == "lost" { return (["schema/outcomes.parquet"] + lostParts).map { "\(folder)/\($0)" } }
-        let shown = view == "participants" || view == "merchants" ? manifests.suffix(1) : manifests[...]
-        let paths = shown.flatMap(\.files).map(\.path)
-            .filter { view == "outcomes" ? $0.hasPrefix("payments/") : $0.hasSuffix("/\(view).parquet") }
-        return (["schema/\(view).parquet"] + paths).map { "\(folder)/\($0)" }
+        if view == "lost" { return ["schema/outcomes.parquet"] + lostParts }
+        var paths = view == "outcomes" ? parts : completeWindows.map { "\(ArchiveFolder.tables($0))/\(view).parquet" }
+        if Self.directoryTables.contains(view) {
+            let present = ArchiveFolder.directory(view)
+            paths = scope != .complete && ArchiveFolder(folder).status(present) != nil ? [present] : paths.suffix(1)
+        }
+        return ["schema/\(view).parquet"] + paths
     }
 
-    /// Makes the views. After it, SQL reaches no file outside the folder, and cannot change a setting.
+    /// Makes the views, if DuckDB runs in the folder. Then SQL reaches no file outside it, and cannot change a setting.
     package var preamble: String {
         let lists = (["outcomes", "lost"] + Self.tables).map {
             "SET VARIABLE \($0) = [\(files(of: $0).map(DuckDB.literal).joined(separator: ", "))];\n"
         }
         let spill = FileManager.default.temporaryDirectory.path + "/suanpan-duckdb-\(UUID())"
-        return lists.joined() + Embedded.text("oversight/views/duckdb.sql") + """
+        let views = Embedded.text("oversight/views/duckdb.sql") + Embedded.text("oversight/views/verified.sql")
+        // DuckDB would take its time zone and its calendar from the host.
+        return lists.joined() + views + """
+            SET TimeZone = 'UTC';
+            SET Calendar = 'gregorian';
             SET memory_limit = \(DuckDB.literal(memoryLimit));
             SET temp_directory = \(DuckDB.literal(spill));
-            SET allowed_directories = [\(DuckDB.literal(folder))];
+            SET allowed_directories = ['.'];
             .safe_mode
 
             """
@@ -89,10 +122,27 @@ package struct Archive: Sendable {
         return output.isEmpty ? [] : try JSON.decode([Row].self, from: output)
     }
 
-    /// The ledger time of the last outcome in a complete window. The archive says nothing about later payments.
-    package func completeUntil() async throws -> WallTime? {
-        try await query("SELECT epoch_us(max(time)) AS time FROM outcomes", as: [String: WallTime?].self)
-            .first?["time"] ?? nil
+    package func extent() async throws -> Extent {
+        let sql = """
+            SELECT count(*) AS outcomes, count(*) FILTER (settlement_window > \(checked)) AS provisional,
+                epoch_us(min(time) FILTER (settlement_window > \(checked))) AS firstProvisional,
+                epoch_us(max(time)) AS last,
+                ARRAY(SELECT shard FROM outcomes GROUP BY shard
+                    QUALIFY max(time) < max(max(time)) OVER () - INTERVAL 1 MINUTE ORDER BY shard) AS silentShards
+            FROM outcomes
+            """
+        return try await query(sql, as: Extent.self)[0]
+    }
+
+    /// A query for the rows with these ids. It makes the ids anew, because the view would make one for every row.
+    static func rows(of view: String, with ids: [TransactionID]) -> String {
+        let sequences = ids.map { "\($0.sequence)" }.joined(separator: " ")
+        let texts = ids.map { "\($0)" }.joined(separator: " ")
+        return """
+            FROM (SELECT * REPLACE (concat_ws('-', debtor, instructing, strftime(day, '%Y%m%d'), sequence) AS id)
+                FROM \(view) WHERE sequence IN (SELECT TRY_CAST(unnest(string_split('\(sequences)', ' ')) AS BIGINT)))
+            WHERE id IN (SELECT unnest(string_split('\(texts)', ' ')))
+            """
     }
 
     /// CSV with a header. NULL is an empty field.

@@ -1,6 +1,7 @@
 import FoundationEssentials
 import Glibc
 import SuanpanClearingModel
+import SuanpanClientCore
 import SuanpanCommandSupport
 import SuanpanFiles
 import SuanpanText
@@ -19,6 +20,7 @@ struct ArchiveFolder: Sendable {
     static func parts(_ window: WindowID) -> String { "payments/window=\(window)" }
     static func tables(_ window: WindowID) -> String { "windows/window=\(window)" }
     static func manifest(_ window: WindowID) -> String { "\(tables(window))/manifest.json" }
+    static func directory(_ table: String) -> String { "directory/\(table).parquet" }
     /// Has what the archive had before this epoch, and what is no longer true.
     static func lost(in epoch: Epoch) -> String { "lost/epoch=\(epoch)" }
 
@@ -34,6 +36,23 @@ struct ArchiveFolder: Sendable {
         try names(in: folder).compactMap { name in
             ID.RawValue(name.drop { !$0.isNumber }).map { (ID($0), "\(folder)/\(name)") }
         }
+    }
+
+    /// The parts of the windows that are not checked yet. A part is confirmed when the stored cursor has passed it.
+    func uncheckedParts(at progress: ExportProgress) throws -> (confirmed: [String], unconfirmed: [String]) {
+        guard let cursor = FeedCursor(progress.cursor) else {
+            throw Failure(.archive, "\(self["cursor"]) is damaged: restore it from a backup")
+        }
+        var confirmed: [String] = []
+        var unconfirmed: [String] = []
+        for (window, parts) in try numbered(WindowID.self, in: "payments") where window > progress.checked {
+            for name in try names(in: parts) {
+                guard let part = ArchiveWriter.part(named: name) else { continue }
+                let path = "\(parts)/\(name)"
+                if part.first < cursor[part.shard] { confirmed.append(path) } else { unconfirmed.append(path) }
+            }
+        }
+        return (confirmed, unconfirmed)
     }
 
     /// `nil` = there is no such file. Unlike the modification time, no program can set the time of the last change.

@@ -14,6 +14,7 @@ extension Failure {
 /// DuckDB's command-line program. Each call starts one child process, which takes about 50 ms.
 package struct DuckDB: Sendable {
     package let path: String
+    private var workingDirectory: FilePath?
     /// The user's own settings must not change what a program reads.
     static let plain = ["-no-init", "-batch", "-bail"]
 
@@ -29,7 +30,15 @@ package struct DuckDB: Sendable {
             throw Failure.configuration(
                 "no 'duckdb' on the PATH: run scripts/duckdb.sh in the source tree, or 'pip install duckdb-cli'")
         }
-        path = found
+        path = FilePath(FileManager.default.currentDirectoryPath).pushing(FilePath(found)).string
+    }
+
+    /// SQL names files by their paths from this folder. In the folder's own path, DuckDB would take `[1]` or `*` for a
+    /// pattern, and `day=1` for a column.
+    func working(in folder: ArchiveFolder) -> DuckDB {
+        var copy = self
+        copy.workingDirectory = FilePath(folder.path)
+        return copy
     }
 
     private static func isProgram(_ path: String) -> Bool { access(path, X_OK) == 0 && access(path + "/", F_OK) != 0 }
@@ -51,8 +60,8 @@ package struct DuckDB: Sendable {
         var isSent = true
         let result = try await Subprocess.run(
             .path(FilePath(path)), arguments: Arguments(Self.plain + arguments),
-            environment: .inherit.updating(["DUCKDB_AGENT_MODE": "0"]), input: .inputWriter, output: .sequence,
-            error: .string(limit: 1 << 20)
+            environment: .inherit.updating(["DUCKDB_AGENT_MODE": "0"]), workingDirectory: workingDirectory,
+            input: .inputWriter, output: .sequence, error: .string(limit: 1 << 20)
         ) { process in
             // A write fails if DuckDB has ended early. Then its status and message say why.
             for chunk in input where isSent {

@@ -66,7 +66,7 @@ extension ArchiveWriter {
             sql += staging.copy(Self.rows(query, of: window), to: "reports-\(window)")
         }
         func read(_ paths: [String]) -> String {
-            let list = paths.map { DuckDB.literal(folder[$0]) }.joined(separator: ", ")
+            let list = paths.map(DuckDB.literal).joined(separator: ", ")
             return "read_parquet([\(list)], hive_partitioning = false)"
         }
         let parts = try ["schema/outcomes.parquet"] + reports.flatMap { try self.parts(of: $0.window) }

@@ -55,7 +55,7 @@ extension ArchiveWriter {
                 try await onThread { [folder] in try folder.sync(ArchiveFolder.parts(part.window)) }
                 continue
             }
-            let rows = "FROM read_parquet(\(DuckDB.literal(folder[part.path])), hive_partitioning = false) WHERE"
+            let rows = "FROM read_parquet(\(DuckDB.literal(part.path)), hive_partitioning = false) WHERE"
             let isLost = "epoch_us(time) > \(lostAfter[part.shard]!.rawValue)"
             let copies =
                 staging.copy("\(rows) \(isLost)", to: "lost-\(number)")
@@ -85,7 +85,7 @@ extension ArchiveWriter {
                 """
                 INSERT INTO found SELECT \(DuckDB.literal(part.path)), min(settlement_window), \(shard), count(*),
                     count(*) FILTER (epoch_us(time) > \(time.rawValue))
-                FROM read_parquet(\(DuckDB.literal(folder[part.path])), hive_partitioning = false);
+                FROM read_parquet(\(DuckDB.literal(part.path)), hive_partitioning = false);
 
                 """
             }

@@ -35,7 +35,7 @@ package final class ArchiveWriter: Sendable {
         let folder = ArchiveFolder(path)
         try folder.makeFolder("")
         self.folder = folder
-        self.duckDB = duckDB
+        self.duckDB = duckDB.working(in: folder)
         lock = open(folder["lock"], O_RDWR | O_CREAT | O_CLOEXEC, 0o666)
         let code = errno
         state = Mutex((start, .zero, []))
@@ -53,7 +53,11 @@ package final class ArchiveWriter: Sendable {
         }
         let gaps = try folder.load([Gap].self, from: "gaps") ?? []
         state.withLock { $0 = (stored, progress.checked, gaps) }
-        try removeUnconfirmedParts()
+        // A crash came between these parts and their cursor. The feed sends their outcomes again.
+        for part in try folder.uncheckedParts(at: progress).unconfirmed { try folder.remove(part) }
+        for (window, parts) in try folder.numbered(WindowID.self, in: "payments") where window > checked {
+            try folder.sync(parts)
+        }
     }
 
     deinit {
@@ -72,17 +76,6 @@ package final class ArchiveWriter: Sendable {
         _ = try await duckDB.run(Staging.settings + queries.map { staging.copy($1, to: $0) }.joined())
         try await publish(queries.keys.map { ("\(staging.path)/\($0)", "schema/\($0).parquet") }, from: staging)
         try await store()
-    }
-
-    /// A crash came between these parts and their cursor. The feed sends their outcomes again.
-    private func removeUnconfirmedParts() throws {
-        for (window, parts) in try folder.numbered(WindowID.self, in: "payments") where window > checked {
-            for name in try folder.names(in: parts) {
-                guard let part = Self.part(named: name), part.first >= cursor[part.shard] else { continue }
-                try folder.remove("\(parts)/\(name)")
-            }
-            try folder.sync(parts)
-        }
     }
 
     static func part(named name: String) -> (shard: ShardID, first: Ordinal)? {
@@ -113,6 +106,17 @@ package final class ArchiveWriter: Sendable {
             try await publish(moves, from: staging)
         }
         if batch.cursor != start { try await store(cursor: batch.cursor) }
+    }
+
+    /// Replaces the present participants and merchants, which rules and traces need before a window is complete.
+    package func write(directory state: NetworkState) async throws {
+        let staging = try Staging(in: folder)
+        let tables = state.tables.filter { Archive.directoryTables.contains($0.key) }
+        let copies = try tables.map { name, rows in
+            staging.copy(Self.rows(try staging.query(name, rows: rows, file: name), of: .zero), to: name)
+        }
+        _ = try await duckDB.run(Staging.settings + copies.joined())
+        try await publish(tables.keys.map { ("\(staging.path)/\($0)", ArchiveFolder.directory($0)) }, from: staging)
     }
 
     /// A query with the column that all tables begin with.

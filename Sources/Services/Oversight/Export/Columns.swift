@@ -29,7 +29,7 @@ struct Columns {
         day DATE, sequence BIGINT, creditor BIGINT, amount BIGINT, debtor_account BIGINT, creditor_account BIGINT,
         merchant BIGINT, reference BIGINT, agreement BIGINT, purpose INTEGER, accept_by BIGINT, timeout INTEGER,
         digest BLOB, related_id VARCHAR, original_amount BIGINT, maximum_amount BIGINT, valid_until DATE,
-        hold INTEGER, order_amount BIGINT, order_payee BIGINT, order_provider BIGINT
+        hold INTEGER, order_amount BIGINT, order_payee BIGINT, order_provider BIGINT, bill_id VARCHAR
         """)
 
     private static let sum = "DECIMAL(38,0)"

@@ -30,7 +30,7 @@ package final class Exporter: Sendable {
         case waiting(String)
     }
 
-    /// All shards are in a new epoch. It ends the three tasks, which then begin again.
+    /// All shards are in a new epoch. It ends all tasks, which then begin again.
     private struct NewEpoch: Error {
         var cursor: FeedCursor
         var lostAfter: [ShardID: WallTime] = [:]
@@ -47,11 +47,13 @@ package final class Exporter: Sendable {
 
     /// A batch of this size is written at once: about 60 MB. At twice the size, the feed waits.
     private static let batchSize = 250_000
-    private static let longestWait = Duration.seconds(60)
+    /// Rules and traces see an outcome, or a change of the directory, after about this time.
+    private static let longestWait = Duration.seconds(5)
     private static let windowsOfOneCheck = 128
 
-    private let client: SuanpanClient
-    private let writer: ArchiveWriter
+    let client: SuanpanClient
+    let writer: ArchiveWriter
+    let progress: Mutex<Progress>
     private let emit: @Sendable (Event) -> Void
     private let shared: Mutex<Shared>
 
@@ -61,6 +63,7 @@ package final class Exporter: Sendable {
         self.client = client
         self.writer = writer
         self.emit = emit
+        progress = Mutex(Progress(in: ArchiveFolder(folder)))
         shared = Mutex(Shared(batch: OutcomeBatch(cursor: writer.cursor), reported: Set(writer.gaps)))
     }
 
@@ -71,6 +74,7 @@ package final class Exporter: Sendable {
                 try await withThrowingTaskGroup(of: Void.self) { group in
                     group.addTask { try await self.receive(waits: goal == nil) }
                     group.addTask { try await self.write() }
+                    group.addTask { try await self.measureLag() }
                     group.addTask { try await self.check(until: goal) }
                     defer { group.cancelAll() }
                     try await group.next()
@@ -179,10 +183,17 @@ package final class Exporter: Sendable {
         // The reports are fetched early, because the cluster may forget them before the feed has caught up.
         var closed: [(reports: [[SettlementRow]?], end: FeedCursor)] = []
         var hint = Optional(ContinuousClock.now + .seconds(10))
+        var directory: (written: NetworkState?, due: ContinuousClock.Instant) = (nil, .now)
         while corrected == nil || writer.checked < last ?? WindowID(.max)
             || end.map({ !covers(writer.cursor, $0) }) ?? false
         {
             do {
+                if directory.due <= .now {
+                    // Merchants do not raise the directory's version. A long list is fetched less often.
+                    let state = try await directoryState()
+                    if state != directory.written { try await writer.write(directory: state) }
+                    directory = (state, .now + Self.longestWait * (1 + state.merchants.count / 20_000))
+                }
                 if corrected == nil {
                     let open = try await client.windows().open
                     var ends = writer.cursor
@@ -243,7 +254,7 @@ package final class Exporter: Sendable {
 
     private func pause() async throws { try await Task.sleep(for: .milliseconds(50)) }
 
-    private func covers(_ cursor: FeedCursor, _ other: FeedCursor) -> Bool {
+    func covers(_ cursor: FeedCursor, _ other: FeedCursor) -> Bool {
         client.clearingShards.allSatisfy { cursor.epoch(of: $0) == other.epoch(of: $0) && cursor[$0] >= other[$0] }
     }
 
@@ -297,15 +308,19 @@ package final class Exporter: Sendable {
         return changed?.0 ?? first
     }
 
+    private func directoryState() async throws -> NetworkState {
+        NetworkState(
+            participants: try await client.allParticipants(), profiles: try await client.profiles(),
+            merchants: try await client.merchants())
+    }
+
     private func networkState() async throws -> NetworkState {
-        let participants = try await client.allParticipants()
-        var positions: [PositionReply] = []
-        for first in stride(from: 0, to: participants.count, by: 256) {
-            let requests = participants[first...].prefix(256).map { PositionRequest(participant: $0.id) }
-            positions += try await client.send(all: requests).map { try $0.get() }
+        var state = try await directoryState()
+        for first in stride(from: 0, to: state.participants.count, by: 256) {
+            let requests = state.participants[first...].prefix(256).map { PositionRequest(participant: $0.id) }
+            state.positions += try await client.send(all: requests).map { try $0.get() }.filter { $0.status != nil }
         }
-        return NetworkState(
-            participants: participants, profiles: try await client.profiles(), merchants: try await client.merchants(),
-            positions: positions.filter { $0.status != nil }, time: Clocks.wall())
+        state.time = Clocks.wall()
+        return state
     }
 }

@@ -3,7 +3,7 @@ import SuanpanText
 import SuanpanWire
 
 /// Participants, merchants and positions at one moment. They are stored with each window.
-package struct NetworkState: Sendable {
+package struct NetworkState: Equatable, Sendable {
     package var participants: [Participant]
     package var profiles: [ParticipantProfile]
     package var merchants: [Merchant]

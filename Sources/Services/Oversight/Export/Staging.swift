@@ -29,14 +29,14 @@ final class Staging: Sendable {
     /// The statement that writes a Parquet file, or a folder with one for each value of some columns.
     func copy(_ query: String, to name: String, by columns: String? = nil) -> String {
         let partitions = columns.map { ", PARTITION_BY (\($0)), WRITE_PARTITION_COLUMNS" } ?? ""
-        return "COPY (\(query)) TO \(DuckDB.literal(folder["\(path)/\(name)"])) (\(Self.format)\(partitions));\n"
+        return "COPY (\(query)) TO \(DuckDB.literal("\(path)/\(name)")) (\(Self.format)\(partitions));\n"
     }
 
     /// Stages rows, and returns the query that reads them. Unlike `CSVWriter`, it leaves names like `=A` alone.
     func query(_ table: String, rows: [[Any]], file: String) throws -> String {
         let lines = rows.map { $0.map { "\"" + "\($0)".replacing("\"", with: "\"\"") + "\"" }.joined(separator: ",") }
         try folder.write(Array(lines.map { $0 + "\n" }.joined().utf8), to: "\(path)/\(file).csv")
-        return Columns.tables[table]!.reading(folder["\(path)/\(file).csv"])
+        return Columns.tables[table]!.reading("\(path)/\(file).csv")
     }
 
     /// The files that DuckDB has written as `settlement_window=7/shard=3/NAME`.

@@ -14,12 +14,13 @@ extension Report {
     package func html(trace: Trace?) -> String {
         let numbers: [Markup] = figures.map { "<div><b>\($0.value)</b><span class='soft'>\($0.name)</span></div>" }
         let notes = Page.paragraphs(warnings.map { "Incomplete: \($0)" }, look: "lead bad")
-        let parts = sections.map { $0.name == "activity" ? Self.charts($0) : Self.table($0.withoutTokens) }
+        let unchecked: Markup = "<p class='doubt'>No rule has run yet: run <code>suanpan oversight check</code>.</p>"
+        let parts = sections.dropFirst().map { $0.name == "activity" ? Self.charts($0) : Self.table($0.withoutTokens) }
         let body: Markup = """
             <h1>Oversight report</h1>
             <p class='soft'>\(coverage). Times are in UTC.</p>
             \(notes)<div class='figures'>\(numbers)</div>
-            \(trace?.markup ?? "")\(parts)
+            \(isChecked ? Self.table(self["cases"]) : unchecked)\(trace?.markup ?? "")\(parts)
             """
         return Page(title: "Oversight report", body: body).html
     }
@@ -79,7 +80,7 @@ extension Report {
 
     /// Ids consist of digits too.
     private static func isNumber(_ column: String, in section: Section) -> Bool {
-        if ["participant", "name", "debtor", "creditor"].contains(column) { return false }
+        if ["case", "account", "participant", "name", "debtor", "creditor"].contains(column) { return false }
         return section.rows.prefix(shownRows).allSatisfy { row in
             zip(section.columns, row).allSatisfy { $0 != column || $1.isEmpty || Double($1) != nil }
         }
@@ -124,15 +125,18 @@ extension Trace {
     /// The stolen payments' accounts stand in the first column, and each hop has one more.
     fileprivate var markup: Markup {
         var flows = Flows(rest: { $0.counted("more account") }, text: { "\(money(Int64($0)))" })
-        func lines(_ place: Place) -> [String] { ["participant \(place.participant)", "\(place.account)"] }
+        func lines(_ role: String, _ place: Place) -> [String] {
+            ["\(role) at \(place.participant)", "\(place.account)"]
+        }
         for (place, steps) in Dictionary(grouping: stolen, by: \.payer) {
             let paid = "paid \(money(steps.reduce(0) { $0 + $1.amount }).number)"
-            flows.add(.init(id: "payer \(place)", column: 0, lines: lines(place) + [paid]))
+            flows.add(.init(id: "payer \(place)", column: 0, lines: lines("payer", place) + [paid]))
         }
+        let marked = Set(suspects.map(\.place))
         for one in accounts {
-            let left = "\(money(one.mayBeLeft).number) \(one.isFollowed ? "may be left" : "not followed")"
-            let text = lines(one.place) + [one.mayBeLeft > 0 ? left : "all passed on"]
-            flows.add(.init(id: "\(one.place)", column: one.hop + 1, lines: text, isMarked: one.mayBeLeft > 0))
+            let left = one.mayBeLeft > 0 ? "\(money(one.mayBeLeft).number) may be left" : "nothing left"
+            let text = lines(one.role.rawValue, one.place) + [left + (one.isFollowed ? "" : " *")]
+            flows.add(.init(id: "\(one.place)", column: one.hop + 1, lines: text, isMarked: marked.contains(one.place)))
         }
         for step in payments {
             let from = step.hop == 0 ? "payer \(step.payer)" : "\(step.payer)"
@@ -140,10 +144,12 @@ extension Trace {
         }
         return """
             <h2>Trace</h2>
-            <p class='lead'>\(summary); \(coverage).</p>
+            <p class='lead'>\(summary).</p>
+            <p class='soft'>\(coverage.prefix(1).uppercased() + coverage.dropFirst()).</p>
             \(Page.paragraphs(warnings.map { "Incomplete: \($0)" }, look: "bad"))\
-            <p class='soft'>A box is an account, with its token. Money flows from left to right, and back \
-            along dashed lines. The width of a line shows the amount.</p>
+            <p class='soft'>A box is an account, with role, participant and token. Orange ones are listed for a \
+            block, and one with * was not followed further. Money flows from left to right, and back along dashed \
+            lines. The width of a line shows the amount.</p>
             <div class='wide'>\(flows.markup)</div>
 
             """

@@ -3,7 +3,7 @@ import SuanpanCommandSupport
 import SuanpanEmbedded
 import SuanpanText
 
-/// The regulator's report: one table for each SQL file in `cluster/oversight/reports`.
+/// The regulator's report: the open cases, and one table for each SQL file in `cluster/oversight/reports`.
 package struct Report: Sendable {
     /// The result of one file. The file's first comment is the title, and the following ones explain the table.
     ///
@@ -21,7 +21,7 @@ package struct Report: Sendable {
         func sum(_ column: String) -> Int { self[column].compactMap { Int($0) }.reduce(0, +) }
     }
 
-    /// The names of the sections, in the order of the page.
+    /// The names of the SQL files, in the order of the page.
     private static let names = [
         "activity", "reserves", "large-values", "cross-border", "success", "rejections", "recoveries", "agreements",
     ]
@@ -33,13 +33,18 @@ package struct Report: Sendable {
     /// The archive's end, in ledger time; `nil` = it has no outcome.
     package let completeUntil: WallTime?
     package let declarations: Declarations
+    /// Whether rules have ever run on the archive.
+    let isChecked: Bool
     package private(set) var sections: [Section] = []
 
     package init(of archive: Archive, day: BusinessDay? = nil) async throws {
         self.day = day
         windows = archive.completeWindows
         gaps = archive.gaps + (try await Self.gaps(before: day, in: archive))
-        completeUntil = try await archive.completeUntil()
+        completeUntil = try await archive.extent().last
+        let cases = try archive.cases()
+        isChecked = cases != nil
+        sections = [Self.section(of: cases ?? [], lastCheck: try archive.lastFullCheck())]
         declarations = try await Declarations(in: archive)
         let tables = Self.tables(day) + declarations.sql
         for name in Self.names {
@@ -56,8 +61,24 @@ package struct Report: Sendable {
     }
 
     package subscript(name: String) -> Section {
-        guard let index = Self.names.firstIndex(of: name) else { preconditionFailure("there is no report \(name)") }
-        return sections[index]
+        guard let found = sections.first(where: { $0.name == name }) else { preconditionFailure("no report \(name)") }
+        return found
+    }
+
+    private static func section(of cases: [Case], lastCheck: String) -> Section {
+        let rows = cases.ranked.filter { $0.status == .open }.map { one -> [String] in
+            [
+                "\(one.number)", one.rule, "\(one.participant)", one.account, one.days.last ?? "",
+                one.isProvisional ? "provisional" : "complete", "\(one.payments.count)", one.currency, "\(one.amount)",
+            ]
+        }
+        return Section(
+            name: "cases", title: "Open cases",
+            note: "\(lastCheck) Accounts that several rules suspect come first, and then the larger amounts.",
+            columns: [
+                "case", "rule", "participant", "account", "lastDay", "evidence", "payments", "currency",
+                "amountMinorUnits",
+            ], rows: rows)
     }
 
     /// A day beyond the archive's end must not look like a day without payments.
@@ -103,6 +124,7 @@ package struct Report: Sendable {
         let rate = Fixed(100 * Double(self["success"].sum("accepted")) / Double(max(submitted, 1)), 2)
         let recoveries = self["recoveries"]
         return [
+            (isChecked ? self["cases"].rows.count.grouped : "-", "open cases"),
             (submitted.grouped, "payments"), (submitted > 0 ? "\(rate)%" : "-", "accepted"),
             ("\(recoveries.sum("recovered").grouped) of \(recoveries.sum("failed").grouped)", "purchases recovered"),
             (self["agreements"].sum("signed").grouped, "agreements signed"),

@@ -5,11 +5,12 @@ extension Archive {
     /// Other table functions, such as `json_execute_serialized_sql`, could write to the archive.
     private static let tableFunctions = ["range", "generate_series", "unnest", "read_csv", "read_json", "read_parquet"]
 
-    /// `Replay` puts the time of its data set into `reference`.
+    /// `Replay` puts the time of its data set into `reference`. A payment with a reference that is no such time is
+    /// not from the data set.
     private static let replayedPayments = """
         CREATE TEMP VIEW payments AS
         SELECT * REPLACE (make_timestamp(reference) AS time, make_timestamp(reference)::DATE AS day)
-        FROM memory.main.payments;
+        FROM memory.main.payments WHERE reference BETWEEN 0 AND \(UInt64(UInt32.max) * 1_000_000);
 
         """
 
@@ -22,7 +23,7 @@ extension Archive {
             do {
                 try await validate(rule)
                 let sql =
-                    (replayed ? Self.replayedPayments : "") + Self.findings(of: rule.sql) + rule.alertQuery + ";\n"
+                    (replayed ? Self.replayedPayments : "") + Self.findings(of: rule.sql) + rule.alertQuery() + ";\n"
                 results.append(.success(try [Alert](json: try await output(of: sql, rule: rule))))
             } catch let error as RuleError {
                 results.append(.failure(error))
@@ -104,8 +105,9 @@ extension [Alert] {
     /// Reads an engine's result. DuckDB prints nothing if there are no rows.
     init(json: some Collection<UInt8>) throws {
         guard let alerts = json.isEmpty ? [] : try? JSON.decode([Alert].self, from: json) else {
-            throw RuleError(reason: "a column of the result is NULL, or has another type than in the built-in rules")
+            throw RuleError(reason: "the result is unreadable: give its columns the types of the built-in rules")
         }
         self = alerts.sorted { $0.id < $1.id }
+        for index in indices { self[index].payments.removeAll(where: \.isEmpty) }
     }
 }

@@ -14,7 +14,7 @@ package struct Replay: Sendable {
     package private(set) var payments: [Instruction] = []
     /// The key file.
     package private(set) var key = CSVWriter(Label.columns)
-    private var labelled: Set<Label> = []
+    private var labelled: Set<[String]> = []
 
     /// Reads a file. Throws a `FileError`.
     ///
@@ -68,9 +68,10 @@ package struct Replay: Sendable {
     private mutating func label(
         _ token: UInt64, at bank: ParticipantID, attempt: String, pattern: String, payment: TransactionID
     ) {
-        let label = Label(attempt: attempt, pattern: pattern, participant: bank, account: Int64(bitPattern: token))
-        guard !attempt.isEmpty, labelled.insert(label).inserted else { return }
-        key.append([attempt, pattern, "\(bank)", "\(label.account)", "\(payment)"])
+        guard !attempt.isEmpty else { return }
+        // A data set without patterns labels only accounts.
+        let row = [attempt, pattern, "\(bank)", token.tokenText, pattern.isEmpty ? "" : "\(payment)"]
+        if labelled.insert(row).inserted { key.append(row) }
     }
 
     /// Sends all payments, and returns how many have each outcome.

@@ -20,21 +20,33 @@ package struct Rule: Sendable {
     static let columns = ["day", "participant", "account", "currency", "figure", "payment"]
 
     /// Makes alerts of the rows in the view `findings`. Both engines accept it.
-    var alertQuery: String {
-        """
-        WITH typed AS (
-            SELECT CAST(CAST(day AS DATE) AS STRING) AS day, CAST(participant AS BIGINT) AS participant,
-                CAST(account AS BIGINT) AS account, CAST(payment AS STRING) AS payment, min(currency) AS currency,
-                CAST(max(figure) AS BIGINT) AS figure
-            FROM findings GROUP BY 1, 2, 3, 4),
-        numbered AS (
-            SELECT *, row_number() OVER (PARTITION BY day, participant, account ORDER BY payment) AS n FROM typed)
-        SELECT substr(md5(concat_ws(' ', '\(name)', participant, account, day)), 1, 16) AS id, '\(name)' AS rule, day,
-            participant, CAST(account AS STRING) AS account, min(currency) AS currency, max(figure) AS figure,
-            count(*) AS paymentCount,
-            array_sort(array_agg(payment) FILTER (WHERE n <= \(Alert.mostPayments))) AS payments
-        FROM numbered GROUP BY day, participant, numbered.account
-        """
+    ///
+    /// A value that is NULL or out of range becomes 0. So an odd row is shown, and costs the rule no other alert.
+    ///
+    /// - Parameter readsOnce: for Spark, which runs the whole rule again for each mention. The alerts are the same.
+    func alertQuery(readsOnce: Bool = false) -> String {
+        let inLongLists = "WHERE id IN (SELECT payment FROM counted WHERE size > \(Alert.mostPayments))"
+        return """
+            WITH typed AS (
+                SELECT coalesce(CAST(TRY_CAST(day AS DATE) AS STRING), '1970-01-01') AS day,
+                    CASE WHEN TRY_CAST(participant AS BIGINT) BETWEEN 0 AND \(UInt32.max)
+                        THEN TRY_CAST(participant AS BIGINT) ELSE 0 END AS participant,
+                    '0x' || lpad(lower(hex(coalesce(TRY_CAST(account AS BIGINT), 0))), 16, '0') AS account,
+                    CAST(payment AS STRING) AS payment, min(CAST(currency AS STRING)) AS currency,
+                    max(TRY_CAST(round(TRY_CAST(figure AS DECIMAL(38, 6))) AS BIGINT)) AS figure
+                FROM findings GROUP BY 1, 2, 3, 4),
+            counted AS (SELECT *, count(*) OVER (PARTITION BY day, participant, account) AS size FROM typed),
+            amounts AS (SELECT id AS payment, amount FROM payments \(readsOnce ? "" : inLongLists)),
+            numbered AS (
+                SELECT *, row_number() OVER (
+                    PARTITION BY day, participant, account ORDER BY amount DESC NULLS LAST, payment NULLS LAST) AS n
+                FROM counted LEFT JOIN amounts USING (payment))
+            SELECT substr(md5(concat_ws(' ', '\(name)', participant, account, day)), 1, 16) AS id, '\(name)' AS rule, day,
+                participant, account, coalesce(min(currency), '') AS currency, coalesce(max(figure), 0) AS figure,
+                count(payment) AS paymentCount,
+                array_sort(array_agg(coalesce(payment, '')) FILTER (WHERE n <= \(Alert.mostPayments))) AS payments
+            FROM numbered GROUP BY day, participant, account
+            """
     }
 }
 
@@ -47,7 +59,7 @@ package struct RuleError: Error, Hashable, Sendable, CustomStringConvertible {
     package var description: String { (line.map { "line \($0): " } ?? "") + reason }
 }
 
-/// What a rule has found about one account on one business day.
+/// What a rule has found about one account on one day.
 package struct Alert: Codable, Hashable, Sendable {
     package static let mostPayments = 1_000
 
@@ -57,14 +69,14 @@ package struct Alert: Codable, Hashable, Sendable {
     /// `YYYY-MM-DD`.
     package var day: String
     package var participant: ParticipantID
-    /// The token, signed as in SQL. It is text, because many readers of JSON round large numbers.
+    /// The token, as 0x and 16 hexadecimal digits.
     package var account: String
     package var currency: String
     /// The head of the rule says what it measures.
     package var figure: Int64
     /// How many payments prove the alert.
     package var paymentCount: Int
-    /// The ids of the payments that prove the alert, at most `mostPayments`.
+    /// The ids of the payments that prove the alert. Of more than `mostPayments`, it has the largest.
     package var payments: [String]
 }
 
@@ -78,29 +90,5 @@ extension Archive {
         }
         return (own + Rule.builtIn.filter { rule in !own.contains { $0.name == rule.name } })
             .sorted { $0.name < $1.name }
-    }
-
-    /// The alerts that checks have stored: by rule, and the largest figure first.
-    package func alerts() throws -> [Alert] {
-        let files = ArchiveFolder(folder)
-        return try files.names(in: "alerts").filter { $0.hasSuffix(".json") }
-            .flatMap { try files.load([Alert].self, from: "alerts/\($0)") ?? [] }
-    }
-
-    /// Stores a rule's alerts, and returns the new ones, the largest figure first. A known alert gets its present
-    /// figure and payments. No alert is ever removed.
-    package func store(_ found: [Alert], of rule: Rule) throws -> [Alert] {
-        let files = ArchiveFolder(folder)
-        let name = "alerts/\(rule.name).json"
-        let stored = try files.load([Alert].self, from: name) ?? []
-        let storedIDs = Set(stored.map(\.id))
-        let foundIDs = Set(found.map(\.id))
-        let all = (found + stored.filter { !foundIDs.contains($0.id) })
-            .sorted { ($1.figure, $0.id) < ($0.figure, $1.id) }
-        if all != stored {
-            try files.makeFolder("alerts")
-            try files.store(all, as: name)
-        }
-        return all.filter { !storedIDs.contains($0.id) }
     }
 }

@@ -12,7 +12,7 @@ package struct Spark: Sendable {
     private static let settings = [
         "spark.sql.session.timeZone=UTC", "spark.sql.catalogImplementation=in-memory", "spark.sql.runSQLOnFiles=false",
         "spark.sql.variable.substitute=false", "spark.sql.cteRecursionRowLimit=-1",
-        "spark.ui.showConsoleProgress=false",
+        "spark.ui.showConsoleProgress=false", "spark.sql.ansi.enabled=true", "spark.sql.caseSensitive=false",
     ]
 
     package init(_ archive: Archive) { self.archive = archive }
@@ -47,18 +47,19 @@ package struct Spark: Sendable {
 
     private var views: String {
         let text = (["outcomes"] + Archive.tables).reduce(Embedded.text("oversight/views/spark.sql")) { text, view in
-            let names = archive.files(of: view).map { $0.dropFirst(archive.folder.count + 1) }
+            let names = archive.files(of: view)
             let folder = archive.folder.replacing(/[\\{}\[\]*?]/) { "\\\($0.output)" }
             return text.replacing("${\(view)}", with: Self.literal("file:\(folder)/{\(names.joined(separator: ","))}"))
         }
-        return text + "SELECT 'ready';\n"
+        // Without a cache, Spark computes a view again for each mention, and in each step of a recursion.
+        return text + Embedded.text("oversight/views/verified.sql") + "CACHE TABLE transfers;\nSELECT 'ready';\n"
     }
 
     /// The SQL statements for a rule, which print one line. As a literal, the rule cannot be more than one statement.
     private static func statements(of rule: Rule) -> String {
         """
         EXECUTE IMMEDIATE \(literal("CREATE OR REPLACE TEMP VIEW findings AS " + rule.sql));
-        SELECT 'alerts ' || to_json(collect_list(struct(*))) FROM (\(rule.alertQuery));
+        SELECT 'alerts ' || to_json(collect_list(struct(*))) FROM (\(rule.alertQuery(readsOnce: true)));
 
         """
     }
@@ -81,7 +82,8 @@ package struct Spark: Sendable {
         try work.write(Array(script.utf8), to: "rules.sql")
         let result = try await Subprocess.run(
             program, arguments: Arguments(Self.settings.flatMap { ["--conf", $0] } + ["-S", "-f", work["rules.sql"]]),
-            workingDirectory: FilePath(work.path), output: .string(limit: 1 << 32), error: .string(limit: 1 << 28))
+            environment: .inherit.updating(["LC_ALL": "C.UTF-8", "TZ": "UTC"]), workingDirectory: FilePath(work.path),
+            output: .string(limit: 1 << 32), error: .string(limit: 1 << 28))
         try Task.checkCancellation()
         let log = result.standardError.split(separator: "\n")
         // Spark's own errors begin with their class, as in `[UNRESOLVED_ROUTINE]`.

@@ -17,27 +17,28 @@ package struct Trace: Encodable, Sendable {
         package var minimum: Int64
         /// The most payments in the trace.
         package var payments: Int
+        /// Whether merchants are followed and listed for a block, like other accounts.
+        package var suspectsMerchants: Bool
 
-        package init(hops: Int, seconds: Double, minimum: Int64, payments: Int) {
+        package init(hops: Int, seconds: Double, minimum: Int64, payments: Int, suspectsMerchants: Bool) {
             self.hops = hops
             self.seconds = seconds
             self.minimum = minimum
             self.payments = payments
+            self.suspectsMerchants = suspectsMerchants
         }
     }
 
-    /// An account's token, signed as in SQL. JSON has it as a string, because many readers round 64 bits.
+    /// An account's token, as 0x and 16 hexadecimal digits.
     package struct Token: RawRepresentable, Hashable, Codable, Sendable, CustomStringConvertible {
         package let rawValue: String
 
         package init(rawValue: String) { self.rawValue = rawValue }
 
         /// The participant itself has the money.
-        package static let none = Token(rawValue: "0")
+        package static let none = Token(rawValue: UInt64.zero.tokenText)
 
         package var description: String { self == .none ? "no account" : rawValue }
-        /// For CSV files. A spreadsheet would round a token that looks like a number.
-        var hexadecimal: String { "0x" + UInt64(bitPattern: Int64(rawValue) ?? 0).zeroPadded(16, radix: 16) }
     }
 
     /// A payment with stolen money in it.
@@ -51,8 +52,12 @@ package struct Trace: Encodable, Sendable {
         package let hop: Int
         /// The stolen part of `amount`.
         package var traced: Int64
-        /// Whether it refunds a stolen payment.
+        /// The traced payment that it refunds, back to the account that has paid.
+        package let refundOf: String?
+        /// Whether that payment is a stolen one.
         package let isReturn: Bool
+        /// The payee's name, if the directory has its account as a merchant's.
+        let merchant: String?
         let shard, logIndex, slot: Int64
 
         var payer: Place { Place(participant: debtor, account: debtorAccount) }
@@ -64,11 +69,22 @@ package struct Trace: Encodable, Sendable {
         let account: Token
     }
 
+    package enum Role: String, Encodable, Sendable {
+        /// It has passed money on. A refund to the account that has paid does not count.
+        case relay
+        case holder
+        /// The directory has the account as a merchant's.
+        case merchant
+    }
+
     /// An account that the money has reached.
-    package struct Holder: Encodable, Sendable {
+    package struct Account: Encodable, Sendable {
         package let participant: ParticipantID
         package let account: Token
         package let hop: Int
+        package let merchant: String?
+        package var role: Role
+        /// Refunds of traced payments count neither here nor in `passedOn`.
         package var received: Int64 = 0
         package var passedOn: Int64 = 0
         package var mayBeLeft: Int64 = 0
@@ -82,16 +98,21 @@ package struct Trace: Encodable, Sendable {
     package let amount: Int64
     package let gaps: [Gap]
     /// The archive's end, in ledger time.
-    package let completeUntil: WallTime
+    package let readUntil: WallTime
+    package let silentShards: [ShardID]
+    private let firstProvisional: WallTime?
     /// The traced payments, in the order of their first hop.
     package private(set) var payments: [Step]
     /// The accounts that the money has reached, in the order of their first hop.
-    package private(set) var accounts: [Holder] = []
+    package private(set) var accounts: [Account] = []
     package private(set) var refunded: Int64 = 0
     /// Whether the trace has ended because it has the most payments that it may have.
     package private(set) var isCutShort = false
     /// Whether the archive ends before the time that the trace should cover.
     package private(set) var endsEarly = false
+    /// Whether the trace reaches into a window that is not complete.
+    package private(set) var isProvisional = false
+    package private(set) var suspectsMerchants = false
 
     package var stolen: [Step] { payments.filter { $0.hop == 0 } }
 
@@ -101,17 +122,13 @@ package struct Trace: Encodable, Sendable {
 
     /// A trace that has only the stolen payments. They are stolen in full.
     package init(_ ids: [TransactionID], in archive: Archive) async throws {
-        let conditions = ids.map {
-            "(debtor = \($0.debtor) AND instructing = \($0.instructing) AND sequence = \($0.sequence) "
-                + "AND day = DATE '1970-01-01' + \($0.day.rawValue))"
-        }
-        let source = "SELECT *, amount AS part FROM payments WHERE \(conditions.joined(separator: " OR "))"
-        let found: [Step] = try await archive.query(Self.select(from: source, hop: 0, stolen: []))
+        let source = "SELECT *, amount AS part \(Archive.rows(of: "payments", with: ids))"
+        let found: [Step] = try await archive.query(Self.stepsTable + Self.select(from: source, hop: 0))
         for id in ids where !found.contains(where: { $0.id == "\(id)" }) {
             throw Failure(
                 .notFound,
-                "no complete window of the archive has an accepted payment \(id): see 'suanpan payment \(id)', or cut "
-                    + "off its window and export it")
+                "the archive has no accepted payment \(id): see 'suanpan payment \(id)', or run "
+                    + "'suanpan oversight export --once'")
         }
         guard let currency = found.first?.currency, found.allSatisfy({ $0.currency == currency }) else {
             throw Failure(.notAllowed, "the payments have different currencies: trace each currency by itself")
@@ -126,7 +143,10 @@ package struct Trace: Encodable, Sendable {
             }
             paid[step.payee] = step.id
         }
-        completeUntil = try await archive.completeUntil() ?? .zero
+        let extent = try await archive.extent()
+        readUntil = extent.last ?? .zero
+        silentShards = extent.silentShards
+        firstProvisional = extent.firstProvisional
         self.currency = currency
         amount = found.reduce(0) { $0 + $1.amount }
         gaps = archive.gaps
@@ -136,7 +156,9 @@ package struct Trace: Encodable, Sendable {
     /// Call it once.
     package mutating func follow(within bounds: Bounds, in archive: Archive) async throws {
         let deadline = (stolen.map(\.time.rawValue).max() ?? 0) + UInt64(bounds.seconds * 1e6)
-        endsEarly = completeUntil.rawValue < deadline
+        endsEarly = readUntil.rawValue < deadline
+        isProvisional = firstProvisional.map { $0.rawValue <= deadline } ?? false
+        suspectsMerchants = bounds.suspectsMerchants
         var newest = payments
         var hop = 0
         var unfollowed: Set<Place> = []
@@ -152,7 +174,7 @@ package struct Trace: Encodable, Sendable {
             guard !arrived.isEmpty else { break }
             hop += 1
             let room = max(bounds.payments - payments.count, 0)
-            let next = Self.select(from: Embedded.text("oversight/trace.sql"), hop: hop, stolen: stolen.map(\.id))
+            let next = Self.select(from: Embedded.text("oversight/trace.sql"), hop: hop)
             newest = try await archive.query(tables(arrived, deadline: deadline) + next + " LIMIT \(room + 1)")
             if newest.count > room {
                 isCutShort = true
@@ -175,47 +197,68 @@ package struct Trace: Encodable, Sendable {
     private mutating func balance(_ unfollowed: Set<Place>) {
         var indices: [Place: Int] = [:]
         for step in payments {
-            if step.hop > 0, let payer = indices[step.payer] { accounts[payer].passedOn += step.traced }
+            let forward = step.refundOf == nil ? step.traced : 0
+            if step.hop > 0, let payer = indices[step.payer] {
+                accounts[payer].passedOn += forward
+                accounts[payer].mayBeLeft -= step.traced
+                if forward > 0, accounts[payer].role == .holder { accounts[payer].role = .relay }
+            }
             if step.isReturn {
                 refunded += step.traced
                 continue
             }
             let payee = indices[step.payee] ?? accounts.count
             if indices.updateValue(payee, forKey: step.payee) == nil {
-                accounts.append(Holder(participant: step.creditor, account: step.creditorAccount, hop: step.hop))
+                accounts.append(
+                    Account(
+                        participant: step.creditor, account: step.creditorAccount, hop: step.hop,
+                        merchant: step.merchant, role: step.merchant == nil ? .holder : .merchant))
             }
-            accounts[payee].received += step.traced
+            accounts[payee].received += forward
+            accounts[payee].mayBeLeft += step.traced
         }
         for (place, index) in indices {
-            accounts[index].mayBeLeft = accounts[index].received - accounts[index].passedOn
             accounts[index].isFollowed = accounts[index].mayBeLeft == 0 || !unfollowed.contains(place)
         }
     }
 
+    private static let stepsTable = """
+        CREATE TABLE steps (id VARCHAR, hop INTEGER, time TIMESTAMP, shard INTEGER, log_index BIGINT, slot INTEGER,
+            creditor BIGINT, creditor_account BIGINT, traced BIGINT, arrived BIGINT);
+
+        """
+
     /// What `trace.sql` reads.
     private func tables(_ arrived: [String: Int64], deadline: UInt64) -> String {
         let rows = payments.map {
-            "(\(DuckDB.literal($0.id)), make_timestamp(\($0.time)::BIGINT), \($0.shard), \($0.logIndex), \($0.slot), "
-                + "\($0.creditor), \($0.creditorAccount.rawValue), \($0.traced), \(arrived[$0.id] ?? 0))"
+            """
+            (\(DuckDB.literal($0.id)), \($0.hop), make_timestamp(\($0.time)::BIGINT), \($0.shard), \($0.logIndex), \
+            \($0.slot), \($0.creditor), token('\($0.creditorAccount.rawValue)'), \($0.traced), \(arrived[$0.id] ?? 0))
+            """
         }
         return """
-            CREATE TABLE limits AS SELECT make_timestamp(\(deadline)::BIGINT) AS deadline;
-            CREATE TABLE steps (id VARCHAR, time TIMESTAMP, shard INTEGER, log_index BIGINT, slot INTEGER,
-                creditor BIGINT, creditor_account BIGINT, traced BIGINT, arrived BIGINT);
-            INSERT INTO steps VALUES \(rows.joined(separator: ",\n"));
+            CREATE TABLE limits AS
+            SELECT make_timestamp(\(deadline)::BIGINT) AS deadline, \(suspectsMerchants) AS suspects_merchants;
+            \(Self.stepsTable)INSERT INTO steps VALUES \(rows.joined(separator: ",\n"));
 
             """
     }
 
     /// Makes steps of payments that have a column `part`. A source leg pays the FX provider itself, although it names
-    /// the payee's account.
-    private static func select(from source: String, hop: Int, stolen: [String]) -> String {
+    /// the payee's account. Any sender can call a payment a refund, or a source leg, so both are verified.
+    private static func select(from source: String, hop: Int) -> String {
         """
-        SELECT id, kind, currency, epoch_us(time) AS time, debtor, creditor, debtor_account::VARCHAR AS debtorAccount,
-            if(order_provider IS NULL, creditor_account, 0)::VARCHAR AS creditorAccount, amount, \(hop) AS hop,
-            part::BIGINT AS traced, shard, log_index AS logIndex, slot,
-            kind = 'refund' AND related_id IN [\(stolen.map(DuckDB.literal).joined(separator: ", "))] AS isReturn
-        FROM (\(source)) ORDER BY time, shard, log_index, slot
+        SELECT p.id, kind, currency, epoch_us(p.time) AS time, p.debtor, p.creditor,
+            token_text(p.debtor_account) AS debtorAccount, token_text(payee) AS creditorAccount, amount, \(hop) AS hop,
+            part::BIGINT AS traced, p.shard, p.log_index AS logIndex, p.slot, o.id AS refundOf,
+            coalesce(o.hop = 0, false) AS isReturn, if(m.account IS NULL, NULL, coalesce(m.name, '')) AS merchant
+        FROM (SELECT *, id IN (SELECT id FROM refunds WHERE is_verified) AS is_verified,
+                if(order_provider IS NOT NULL AND creditor IN (SELECT id FROM participants WHERE kind = 'fxProvider'),
+                    0, creditor_account) AS payee
+            FROM (\(source))) p
+        LEFT JOIN merchant_accounts m ON m.participant = p.creditor AND m.account = payee
+        LEFT JOIN steps o ON is_verified AND o.id = related_id
+        ORDER BY p.time, p.shard, p.log_index, p.slot
         """
     }
 }

@@ -140,12 +140,17 @@ const send = (card, name, bytes, path) => work(card, 'Paying…', async () => {
 async function previewRefund(fields, day) {
   const order = {original: fields.original.trim(), originalAmount: minorUnits(fields.originalAmount),
     amount: minorUnits(fields.amount), currency: position.currency}
-  const id = `${participant}-${participant}-${day}-${fields.reference.trim()}`
+  const reference = fields.reference.trim()
+  const id = `${participant}-${participant}-${day}-${reference}`
   // The cluster keeps a payment for fewer days than it can be refunded.
-  const {debtor} = await json(`payments/${encodeURIComponent(order.original)}`)
+  const {debtor, refunds = [], refunded} = await json(`payments/${encodeURIComponent(order.original)}`)
     .catch(error => { if (error.status === 410) return {}; throw error })
+  // After midnight, the same reference gives another id. It still means the same refund.
+  const earlier = refunds.find(one => one.id.replace(/^(\d+-){3}/, '') === reference)
+  if (earlier) return [note('doubt', `This reference has refunded ${money(earlier.amount)} already, as ${earlier.id}.`)]
   const payer = [debtor?.name, debtor?.account, `bank ${order.original.split('-')[0]}`].filter(Boolean).join(', ')
   return [element('h3', {}, `${money(order.amount)} go back to `, element('bdi', {}, payer)), shortfall(order.amount),
+    refunded && note('doubt', `${money(refunded)} of this credit are refunded already.`),
     buttons(button(`Refund ${money(order.amount)}`, () => refund(id, order), {className: 'pay'}),
       button('Cancel', () => show('refund-result')))]
 }
@@ -162,15 +167,20 @@ const refund = (id, order) => work('refund-result', 'Refunding…', async () => 
       buttons(element('label', {}, 'From the account', from), element('label', {}, 'To the account', to)),
       buttons(button('My books have it', () => refund(id, confirmed()), {className: 'pay'}))]
   }
+  if (result.code === 'possibleDuplicate') {
+    return [note('doubt', 'A refund with this reference was sent on another day, so this one is not made. '
+      + 'Look for the first one in your statement.')]
+  }
   if (result.status < 429) return failure(result)
   return [note('doubt', 'The refund may be made. Send the same again: it is not made twice.'),
     buttons(button('Send again', () => refund(id, order)))]
 })
 
-function chooseRefund(payment) {
+function chooseRefund(payment, units = payment.amount) {
   const fields = $('refund').elements
   fields.original.value = payment.id
-  fields.originalAmount.value = fields.amount.value = decimal(payment.amount)
+  fields.originalAmount.value = decimal(payment.amount)
+  fields.amount.value = decimal(units)
   $('refund').oninput()
   fields.reference.focus()
 }
@@ -189,7 +199,42 @@ async function reconcile(name, bytes) {
       ...[one.ownAmount, one.bookedAmount].map(units => cell(units && amount(units), '', 'amount'))]))]
 }
 
-function eventRow({type, payment}) {
+// Asks for the reason, and tells the payer's side that the money stays. The reference follows from the recall.
+function chooseRefusal(recall) {
+  const reasons = {CUST: 'The customer does not agree', NOAS: 'The customer does not answer',
+    AM04: 'The money has left the account', AC04: 'The account is closed', ARDT: 'It is refunded already',
+    LEGL: 'A legal decision forbids it', NOOR: 'We have no such credit'}
+  const reason = element('select', {ariaLabel: 'Reason'},
+    ...Object.entries(reasons).map(([code, text]) => new Option(text, code)))
+  const refuse = () => work('refund-result', 'Refusing…', async () => {
+    const reference = `no${recall.ledgerId.split('-').slice(1).map(part => BigInt(part).toString(36)).join('.')}`
+    const id = `${participant}-${participant}-${(await json('caller')).day}-${reference}`
+    const result = await json(`refusals/${id}`, JSON.stringify({answers: recall.ledgerId, reason: reason.value}), 'PUT')
+    return [note(result.status === 'sent' ? 'good' : 'doubt', `The refusal is ${result.status}.`)]
+  })
+  show('refund-result', element('h3', {}, `Refuse the recall of ${recall.original}`),
+    buttons(reason, button('Refuse', refuse, {className: 'pay'}), button('Cancel', () => show('refund-result'))))
+  reason.focus()
+}
+
+// A notice moves no money, so its amount stays out of the column of amounts.
+function noticeRow(type, notice) {
+  const subjects = {recall: 'recall', recallRefusal: 'recall refused', payerCode: "payer's code",
+    payerCodeRefusal: "payer's code refused", agreementEnd: 'agreement ended', lost: 'lost'}
+  const time = new Date(notice.time)
+  const about = [notice.amount !== '0' && notice.currency === position.currency && money(notice.amount),
+    notice.agreement && `agreement ${notice.agreement}`, notice.reason, notice.text]
+  const status = cell(subjects[type] ?? type, notice.unverified && 'unverified', 'doubt')
+  if (type === 'recall') {
+    if (notice.payment) status.append(button('Refund…', () => chooseRefund(notice.payment, notice.amount)))
+    status.append(button('Refuse…', () => chooseRefusal(notice), {name: 'refuse'}))
+  }
+  return [cell(time.toLocaleTimeString(), time.toLocaleDateString(), 'time'), cell(`participant ${notice.from}`),
+    cell(about.filter(Boolean).join(' · '), notice.original ?? notice.id), cell(''), status]
+}
+
+function eventRow({type, payment, notice}) {
+  if (notice) return noticeRow(type, notice)
   // The id of a deposit begins with the participant that gets the money.
   const isDebit = payment.id.startsWith(`${participant}-`) && payment.kind !== 'deposit'
   const isCredit = payment.creditor?.participant === participant || payment.kind === 'deposit'
@@ -262,17 +307,18 @@ async function start() {
   }
   // Events come at least once, and a payment may have several. Its last one counts.
   let [latest, cursor] = [new Map(), null]
+  const subject = event => event.payment ?? event.notice
   repeat(2, refresh)
   repeat(0.2, async () => {
     const from = cursor ? `after=${encodeURIComponent(cursor)}&wait=30` : 'last=100'
     const page = await json(`events?participant=${participant}&${from}`).catch(error => { cursor = null; throw error })
     if (cursor && !page.events.length) return void (cursor = page.next)
     for (const event of page.events) {
-      if (event.type === 'lost') Object.assign(event.payment, {status: 'lost', time: new Date().toISOString()})
-      latest.set(event.payment.ledgerId, event)
+      if (event.type === 'lost') Object.assign(subject(event), {status: 'lost', time: new Date().toISOString()})
+      latest.set(subject(event).ledgerId, event)
     }
-    const events = [...latest.values()].sort((a, b) => b.payment.time.localeCompare(a.payment.time)).slice(0, 100)
-    ;[latest, cursor] = [new Map(events.map(event => [event.payment.ledgerId, event])), page.next]
+    const events = [...latest.values()].sort((a, b) => subject(b).time.localeCompare(subject(a).time)).slice(0, 100)
+    ;[latest, cursor] = [new Map(events.map(event => [subject(event).ledgerId, event])), page.next]
     const heads = ['Time', 'To or from', 'Text and id', 'Amount', 'Status']
     show('events', events.length ? table(heads, events.map(eventRow)) : note('', 'No payments yet.'))
   })

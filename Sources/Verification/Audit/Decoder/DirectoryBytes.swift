@@ -6,7 +6,7 @@ enum DirectoryItem: Hashable {
     case participant(Participant)
     case permission(Permission)
     case calendar(CalendarOverrides)
-    case merchant(Merchant)
+    case merchant(Merchant, isByAcquirer: Bool)
     case defaulted(ParticipantID, Bool)
     case standIn(ParticipantID, Bool)
     case profile(ParticipantProfile)
@@ -31,7 +31,7 @@ enum DirectoryItem: Hashable {
         case .permission(let one): .permission(instructing: one.instructing, debtors: one.debtors)
         case .defaulted(let id, _), .standIn(let id, _): .participant(id)
         case .calendar: .calendar
-        case .merchant(let one): .merchant(one.id)
+        case .merchant(let one, _): .merchant(one.id)
         case .profile(let one): .profile(one.participant)
         case .block(let one): .block(one.participant, account: one.account)
         case .blockRow(let number, _): .blockRow(number)
@@ -106,11 +106,12 @@ extension ByteReader {
         return merchant
     }
 
-    /// Reads 4 bytes and four texts.
+    /// Reads 4 bytes and six texts.
     mutating func profile() throws(DecodeError) -> ParticipantProfile {
         ParticipantProfile(
             participant: ParticipantID(try take()), name: try text("a profile's name"), bic: try text("a BIC"),
-            clearingSystem: try text("a clearing system"), memberID: try text("a member id"))
+            clearingSystem: try text("a clearing system"), memberID: try text("a member id"),
+            codePrefix: try text("a code prefix"), repairURL: try text("a repair address"))
     }
 
     /// Reads 13 bytes.
@@ -170,7 +171,7 @@ extension ByteReader {
         case 1: return .participant(try participant())
         case 2: return .permission(try permission())
         case 3: return .calendar(try calendarOverrides())
-        case 4: return .merchant(try merchant())
+        case 4, 9: return .merchant(try merchant(), isByAcquirer: tag == 9)
         case 5: return .defaulted(ParticipantID(try take()), try flag("a default"))
         case 6: return .profile(try profile())
         case 7: return .block(try block())

@@ -4,7 +4,7 @@ import SuanpanClearingModel
 struct EntryHead {
     static let size = 64
     /// The schema version of entries, and also of ledger states.
-    static let schema: UInt16 = 15
+    static let schema: UInt16 = 16
     static let recordSize = 128
 
     var records: Int

@@ -15,7 +15,7 @@ struct LogPosition: Comparable, CustomStringConvertible {
 }
 
 /// The version in the first block of every file.
-let fileVersion: UInt32 = 12
+let fileVersion: UInt32 = 13
 
 extension UnsafeRawBufferPointer {
     /// Whether these bytes begin with an undamaged header of 64 bytes of this kind.

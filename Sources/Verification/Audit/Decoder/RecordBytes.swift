@@ -16,6 +16,8 @@ struct RecordBytes {
         static let resumption: UInt8 = 1
         static let claim: UInt8 = 2
         static let inquiry: UInt8 = 3
+        static let bill: UInt8 = 6
+        static let notice: UInt8 = 10
     }
 
     private let base: UnsafeRawPointer

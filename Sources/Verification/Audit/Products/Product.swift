@@ -9,7 +9,7 @@ extension RecordBytes {
         return switch kind {
         case Kind.refund: isRightRefund
         case Kind.signing: isRightSigning
-        default: relatedID == IDWords()
+        default: relatedID == IDWords() || kind < Kind.deposit && relatedID.isOfBill
         }
     }
 

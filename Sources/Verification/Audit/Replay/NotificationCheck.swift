@@ -2,7 +2,7 @@ import SuanpanClearingModel
 
 /// Compares a journal of subscribers with the decisions of the replay. Payer, payee and instructing participant are
 /// notified of an accepted payment, each of them once. Only the instructing participant is notified of a rejected one.
-/// Deposits and withdrawals have no payee.
+/// Deposits and withdrawals have no payee. Bills and claims have no instructing participant.
 ///
 /// The journal contains results. A reservation is no result, but its end is one. A notification that its subscriber
 /// was later told to be lost does not count.
@@ -79,6 +79,7 @@ struct NotificationCheck {
             var missing = Self.audience(outcomes[ordinal]) & ~roles
             guard missing != 0, let place = outcomes.place(of: ordinal) else { continue }
             let record = outcomes.instruction(at: place)
+            if record?.id.instructing == ParticipantID.none, outcomes[ordinal] != Outcome.accepted.rawValue { continue }
             if record?.kind?.isCash == true { missing &= ~Self.payee }
             guard missing != 0 else { continue }
             findings.report.missingNotifications += 1

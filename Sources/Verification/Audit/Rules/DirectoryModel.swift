@@ -25,9 +25,9 @@ final class DirectoryModel {
     /// The changes of blocks as the operators sent them, since the replay began.
     private(set) var blockChanges: [(version: UInt64, block: AccountBlock)] = []
     /// Merchants have no versions, and are on no page.
-    private var merchants: Set<MerchantID> = []
-    /// Every BIC and member id that a profile ever had, with the currency, and its participant. Profiles have no
-    /// versions either.
+    private var merchants: [MerchantID: Merchant] = [:]
+    /// Every BIC, member id and code prefix that a profile ever had, by its `key`, and its participant. Profiles have
+    /// no versions either.
     private var owners: [String: ParticipantID] = [:]
     private var identifierCounts: [ParticipantID: Int] = [:]
     /// The calendars with the versions from which they are in force. The calendars before a restored state are unknown.
@@ -154,22 +154,22 @@ final class DirectoryModel {
         var pending: [DirectoryItem.Key: DirectoryItem] = [:]
         var participants = participantCount
         var permissions = permissionCount
-        var known = merchants
+        var added: Set<MerchantID> = []
         var blocked = Set(blocks.numbers.keys)
         var owners = owners
         var counts = identifierCounts
         for item in items {
             guard isAllowed(item, pending, at: time) else { return }
             if case .calendar = item { continue }
-            if case .merchant(let one) = item {
-                known.insert(one.id)
-                guard known.count <= Limits.maximumMerchants else { return }
+            if case .merchant(let one, _) = item {
+                if merchants[one.id] == nil { added.insert(one.id) }
+                guard merchants.count + added.count <= Limits.maximumMerchants else { return }
                 continue
             }
             if case .profile(let one) = item {
                 let id = one.participant
                 for identifier in Self.identifiers(of: one) {
-                    let owner = owners.updateValue(id, forKey: "\(identifier) \(participant(id, pending)!.currency)")
+                    let owner = owners.updateValue(id, forKey: Self.key(identifier, of: participant(id, pending)!))
                     if owner == nil { counts[id, default: 0] += 1 }
                     guard owner ?? id == id, counts[id, default: 0] <= 16 else { return }
                 }
@@ -189,7 +189,7 @@ final class DirectoryModel {
         }
         participantCount = participants
         permissionCount = permissions
-        merchants = known
+        for case .merchant(let one, _) in items { merchants[one.id] = one }
         self.owners = owners
         identifierCounts = counts
         for item in items {
@@ -265,7 +265,8 @@ final class DirectoryModel {
             return !one.kinds.isEmpty && one.kinds.isSubset(of: .payments)
                 && max(one.maximumAmount, one.floorLimit) <= 1_000_000_000_000
                 && max(one.dailyCap, one.reservedCap) <= 1 << 60
-        case .merchant(let one):
+        case .merchant(let one, let isByAcquirer):
+            if isByAcquirer, !mayBeChangedByAcquirer(one) { return false }
             return one.id != .zero && one.category <= 9_999 && Self.isLine(one.name, atMost: 60)
                 && Self.isLine(one.city, atMost: 30) && participant(one.acquirer, pending) != nil
                 && [0, 2].contains(one.country.utf8.count) && one.country.utf8.allSatisfy { (65...90).contains($0) }
@@ -273,6 +274,20 @@ final class DirectoryModel {
                 && (one.latinName + one.latinCity).utf8.allSatisfy { (32...126).contains($0) }
         case .profile(let one): return Self.isValid(one) && participant(one.participant, pending) != nil
         }
+    }
+
+    private func mayBeChangedByAcquirer(_ merchant: Merchant) -> Bool {
+        guard let status = participant(merchant.acquirer, [:])?.status, status != .onboarding, status != .suspended,
+            merchant.status != .suspended, merchant.account != 0
+        else { return false }
+        if let old = merchants[merchant.id] { return old.acquirer == merchant.acquirer && old.status != .suspended }
+        let (owner, number) = merchant.id.rawValue.quotientAndRemainder(dividingBy: 1_000_000)
+        return owner == merchant.acquirer.rawValue && (1...1_000).contains(number)
+    }
+
+    /// A code prefix is unique in the network, and the other identifiers are unique in a currency.
+    private static func key(_ identifier: String, of owner: Participant) -> String {
+        identifier.count == 2 ? identifier : "\(identifier) \(owner.currency)"
     }
 
     private static func isValid(_ profile: ParticipantProfile) -> Bool {
@@ -284,6 +299,12 @@ final class DirectoryModel {
         let system = shape(profile.clearingSystem)
         let member = shape(profile.memberID)
         let name = profile.name.unicodeScalars.map(\.value)
+        let address = Array(profile.repairURL.utf8)
+        let forbidden: [UInt8] = [34, 60, 62, 64, 92]
+        guard profile.codePrefix.isEmpty || shape(profile.codePrefix) == ["9", "9"], profile.codePrefix.first != "0",
+            address.isEmpty || address.starts(with: "https://".utf8) && (9...200).contains(address.count),
+            address.allSatisfy({ (33...126).contains($0) && !forbidden.contains($0) })
+        else { return false }
         return isLine(profile.name, atMost: 560) && name.count <= 140
             && !name.contains { (0x2028...0x202E).contains($0) || (0x2066...0x2069).contains($0) }
             && !(bic + system + member).contains("?")
@@ -292,8 +313,8 @@ final class DirectoryModel {
     }
 
     private static func identifiers(of profile: ParticipantProfile) -> [String] {
-        [String((profile.bic + "XXX").prefix(11)), profile.clearingSystem + ":" + profile.memberID]
-            .filter { $0 != "XXX" && $0 != ":" }
+        [String((profile.bic + "XXX").prefix(11)), profile.clearingSystem + ":" + profile.memberID, profile.codePrefix]
+            .filter { !["XXX", ":", ""].contains($0) }
     }
 
     /// Whether a text has 1 to so many bytes, all of them valid UTF-8, and no control characters.
@@ -367,9 +388,10 @@ final class DirectoryModel {
             guard version <= newest else { throw DecodeError("version \(version) above \(newest)") }
             restored[version] = try reader.blockRow()
         }
-        merchants = []
+        merchants = [:]
         for _ in 0..<(try reader.count("merchants", atMost: Limits.maximumMerchants)) {
-            merchants.insert(try reader.merchant().id)
+            let merchant = try reader.merchant()
+            merchants[merchant.id] = merchant
         }
         var identifiers: [(participant: ParticipantID, identifier: String)] = []
         for _ in 0..<(try reader.count("profiles", atMost: Limits.maximumParticipants)) {
@@ -400,7 +422,7 @@ final class DirectoryModel {
         identifierCounts = [:]
         for (id, identifier) in identifiers {
             guard let owner = participant(id, [:]) else { throw DecodeError("a profile of unknown participant \(id)") }
-            owners["\(identifier) \(owner.currency)"] = id
+            owners[Self.key(identifier, of: owner)] = id
             identifierCounts[id, default: 0] += 1
         }
     }

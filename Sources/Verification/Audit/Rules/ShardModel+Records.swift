@@ -160,8 +160,10 @@ struct RecordRule {
         // Rules 3 and 4
         guard let day else { return id.day <= model.newestDay ? .dayClosed : .dayNotOpen }
         if record.act == .note {
+            if record.isNotice { return model.decideNotice(record) }
             if record.isNote { return model.decideNote(record, ordinal) }
-            return record.isClaim ? .noted : record.isInquiry ? .notReserved : .voided
+            if record.isClaim { return model.decideClaim(record) }
+            return record.isBill ? .noted : record.isInquiry ? .notReserved : .voided
         }
         if record.act != .payment { return .notReserved }
         if record.isCash { return model.decideCash(record) }
@@ -177,8 +179,8 @@ struct RecordRule {
     /// Whether a record has none of the errors of rule 2.
     @inline(__always)
     private func isSupported(_ record: RecordBytes) -> Bool {
-        guard record.debtor != 0, record.instructing != 0 else { return record.isClaim }
-        if record.act == .note { return record.isQueryOrVoid || record.isNote || record.isInquiry }
+        guard record.debtor != 0, record.instructing != 0 else { return record.isClaim || record.isBill }
+        if record.act == .note { return record.isQueryOrVoid || record.isNote || record.isNotice || record.isInquiry }
         guard record.hasRightOwnFields else { return false }
         guard Self.payments >> record.kind & 1 == 1 else { return record.isCash && record.isRightCash }
         if record.act == .payment, record.authorisedBy == .nobody { return record.timeoutOrReason == 0 }

@@ -31,7 +31,7 @@ extension SimulatedClient {
                 world.checker.sent(instruction)
                 // A payment that needs authorisation may end without anybody's fault.
                 if world.isHealing, role == .payer, !instruction.needsAuthorisation,
-                    instruction.kind != .claim, instruction.kind != .inquiry,
+                    instruction.kind != .bill, instruction.kind != .claim, instruction.kind != .inquiry,
                     world.checker.refusedForGood.attempts(instruction.id) == 1
                 {
                     world.newWork.sent(to: world.topology.slots.route(instruction.id))
@@ -126,7 +126,7 @@ extension SimulatedClient {
             bank!.learned(completion.result, of: instruction, at: world.now)
         } else if agent != nil {
             agent!.learned(completion.result, of: instruction, token: intent.token, at: world.now, on: world.day)
-        } else if hostile == nil, !workload.resumeScan(intent.token, { $0.submitted(completion.result) }) {
+        } else if hostile == nil, !resumeScan(intent.token, in: world, { $0.submitted(completion.result) }) {
             workload.learned(completion.result, of: instruction, at: world.now)
         }
     }
@@ -147,10 +147,16 @@ extension SimulatedClient {
                 return world.fail("ReplyIsWellFormed", "a reply can be read", "position of \(participant)")
             }
             world.checker.positionRead(participant, reply, after: after)
+        case (.change(let changes), .reply) where call.result.reply(as: DirectoryChangeReply.self)?.failures == []:
+            for case .ownMerchant(let one) in changes where one.id.rawValue != HostileParticipant.ownMerchant {
+                world.fail(
+                    "OnlyOwnMerchants", "an acquirer changes only its own merchants, and no suspended one",
+                    "participant \(HostileParticipant.id) has changed merchant \(one.id)")
+            }
         default: break
         }
-        workload.resumeScan(intent.token) {
-            if let reply = call.result.reply(as: FetchReply.self) { $0.fetched(reply.payment, reply.decision) }
+        resumeScan(intent.token, in: world) {
+            if let reply = call.result.reply(as: FetchReply.self) { $0.fetched(reply) }
         }
         if agent != nil { agentEnded(intent, call.result, in: world) }
     }

@@ -37,6 +37,7 @@ struct SimulatedOperator {
                     instructing: ParticipantID(1), debtors: .every(.bank), maximumAmount: 9_000, dailyCap: 400_000)))
         for bank in Self.waryBanks { changes.append(permission(over: bank)) }
         if parameters.hasHostile { changes += HostileParticipant.victims.map { Self.hostile(over: $0, .active) } }
+        if parameters.hasHostile { changes += HostileParticipant.forbiddenMerchants.map { .merchant($0) } }
         changes.append(merchant())
         if parameters.hasBlocks { changeBlocks() }
     }
@@ -101,11 +102,11 @@ struct SimulatedOperator {
     mutating func profile() -> DirectoryChange {
         let id = ParticipantID(UInt32(random.within(5...8)))
         let bic = random.oneIn(4) ? "" : "BNK\(random.below(8))CNBJ\(random.pick(["", "XXX"]))"
-        let member = random.oneIn(2) ? "" : "0\(random.below(8))"
+        let member = random.oneIn(2) ? "" : "0\(random.below(4))"
         return .profile(
             ParticipantProfile(
                 participant: id, name: "银行 \(id)", bic: bic, clearingSystem: member.isEmpty ? "" : "CNAPS",
-                memberID: member))
+                memberID: member, codePrefix: random.oneIn(4) ? "1\(random.below(4))" : ""))
     }
 
     /// Blocks a few accounts of the participants that pay most, or lifts their blocks. Often a new block takes the row

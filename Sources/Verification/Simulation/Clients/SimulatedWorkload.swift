@@ -37,6 +37,8 @@ final class RecentPayments {
     var failed = LatestRecords()
     /// Any client may pay them.
     var bills: [Bill] = []
+    /// The sequence of the newest bill, whose registration may still be under way.
+    var lastBill: UInt64 = 0
 }
 
 /// What a simulated participant does. It pays, repeats and alters payments, gives up early, queries outcomes and voids
@@ -76,7 +78,7 @@ struct SimulatedWorkload {
     var companions: Deque<Instruction> = []
     /// Payments that are sent when a note has named them, by their id.
     var successors: [TransactionID: Instruction] = [:]
-    /// Wallets that claim a bill: those whose turn it is, and those that wait for a reply, by its token.
+    /// Wallets and tills at a bill: those whose turn it is, and those that wait for a reply, by its token.
     var scans: Deque<SimulatedScan> = []
     var waitingScans: [UInt64: SimulatedScan] = [:]
     private let calendar: ClearingCalendar
@@ -151,7 +153,10 @@ struct SimulatedWorkload {
         if let request = nextOfScan(now) { return request }
         guard owed >= 1_000_000 else { return nil }
         owed -= 1_000_000
-        if parameters.hasBills, !isSettling, scans.count < 8, random.oneIn(8) { scan(in: calendar) }
+        if parameters.hasBills, !isSettling, scans.count < 8, random.oneIn(8) {
+            if recent.bills.isEmpty || random.oneIn(3) { return keep(.submit(registration()), now, 2_000_000) }
+            scan(in: calendar)
+        }
         return make(now)
     }
 
@@ -176,6 +181,7 @@ struct SimulatedWorkload {
             if let known = recent.sent.newest, known.authorisedBy == .creditor {
                 return intent(.submit(known.cancelling), now)
             }
+        case 26..<28: if !isSettling, let record = notice() { return intent(.submit(record), now) }
         default: break
         }
         return intent(.submit(payment()), now)
@@ -185,9 +191,9 @@ struct SimulatedWorkload {
         parameters.hasFetches && random.oneIn(2) ? .fetch(id) : .query(id)
     }
 
-    /// A request that makes the id of a record void. A note cannot be made void, so it is only sent again.
+    /// A request that makes the id of a record void. A note or bill cannot be made void, so it is only sent again.
     private static func void(_ record: Instruction) -> Instruction {
-        record.kind == .note ? record : .queryOrVoid(record.id)
+        record.id.isNote ? record : .queryOrVoid(record.id)
     }
 
     mutating func payment() -> Instruction {
@@ -317,6 +323,10 @@ struct SimulatedWorkload {
         switch result {
         case .decided(let decision), .conflict(let decision):
             if case .decided = result { note(instruction, decision.outcome) }
+            if decision.outcome == .noted, let bill = Bill(instruction, registeredAt: decision.ledgerTime, in: calendar)
+            {
+                recent.bills.append(bill)
+            }
             guard decision.outcome == .reserved else { return settled(instruction.id) }
             if reserved.insert(instruction.id).inserted { addReminder(of: instruction, now) }
         // A disaster recovery may lose a reserved payment, and another id may get its fingerprint.

@@ -49,6 +49,7 @@ struct AcknowledgedOutcomes: Invariant {
             let isSame =
                 original.kind == .queryOrVoid || instruction.kind == .queryOrVoid
                 || haveSameBody(original, instruction)
+                || instruction.kind == .inquiry && instruction.isSatisfied(by: original)
             return isSame == (answer == .duplicate) ? nil : "the original has \(isSame ? "the same" : "another") body"
         case .chooseAnotherSequence: return replay.decision(of: instruction.id, in: shard).map(\.text)
         case .expired: return expired(instruction.id, shard, replay)

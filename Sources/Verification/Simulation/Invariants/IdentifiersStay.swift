@@ -1,8 +1,8 @@
 import SuanpanClearingModel
 
-/// Remembers every BIC and member id in a profile that the directory has acknowledged.
+/// Remembers every BIC, member id and code prefix in a profile that the directory has acknowledged.
 struct IdentifiersStay: Invariant {
-    static let rule = "a BIC or a member id, together with a currency, never moves to another participant"
+    static let rule = "a code prefix, or a BIC or member id with its currency, never moves to another participant"
     private(set) var tally = Tally()
     /// With the directory's last committed entry at the first acknowledgement.
     private var owners: [String: (participant: ParticipantID, since: LogIndex)] = [:]
@@ -12,8 +12,8 @@ struct IdentifiersStay: Invariant {
 
     mutating func acknowledged(_ profile: ParticipantProfile, currency: UInt16, at index: LogIndex) -> String? {
         tally.checks += 1
-        for identifier in profile.identifiers {
-            let key = "\(identifier) \(currency)"
+        for identifier in profile.lastingIdentifiers {
+            let key = identifier == profile.codePrefix ? identifier : "\(identifier) \(currency)"
             if owners[key] == nil { owners[key] = (profile.participant, index) }
             if let owner = owners[key]?.participant, owner != profile.participant {
                 return "\(identifier) belonged to participant \(owner), and now belongs to \(profile.participant)"

@@ -26,6 +26,7 @@ package struct FeedInterest: Sendable, CustomStringConvertible {
         let watches = wants(.reservations, record.id.debtor)
         if outcome == .reserved { return watches || wants(.authorisations, record.authoriser) }
         if wants(.instructed, record.id.instructing) { return true }
+        if record.kind == .notice { return outcome == .noted && wants(.notices, record.creditor) }
         if outcome.isAccepted { return wants(.debits, record.id.debtor) || wants(.credits, record.creditor) }
         // The authoriser is not notified of voided payments, because a `queryOrVoid` does not name it.
         return record.act?.isEnd == true && (watches || wants(.authorisations, record.authoriser))

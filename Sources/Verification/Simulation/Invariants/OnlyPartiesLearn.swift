@@ -20,8 +20,7 @@ struct OnlyPartiesLearn: Invariant {
         guard sent.kind == .inquiry, let last = replay.decision(of: sent.id, in: shard),
             let record = replay.instruction(of: shard, at: last.index, slot: last.slot)
         else { return false }
-        return !record.paysBill || record.order == nil && record.merchant != sent.merchant
-            || record.acceptBy != sent.acceptBy
+        return record.bill != sent.relatedID || record.acceptBy != sent.acceptBy
     }
 
     private static func isCreditor(_ client: Authority, _ record: Instruction?) -> Bool {
@@ -35,6 +34,8 @@ struct OnlyPartiesLearn: Invariant {
         guard !client.maySee(sent.id) else { return nil }
         tally.checks += 1
         let named = replay.instruction(of: decision.shard, at: LogIndex(decision.index), slot: Int(decision.slot))
+        // Whoever inquires learns that an id is void. That record has nothing but the id.
+        if sent.kind == .inquiry, named == .queryOrVoid(sent.id) { return nil }
         if decision.status == .decided ? named == sent : Self.isCreditor(client, named) { return nil }
         return "\(client.participants) answered \(sent.id), and learned of entry \(decision.index), slot "
             + "\(decision.slot) of shard \(decision.shard)"
@@ -57,7 +58,8 @@ struct OnlyPartiesLearn: Invariant {
         guard client.maySee(id) || Self.isCreditor(client, record) else { return "\(what), and is no party" }
         let wasRequested =
             record?.authorisedBy == .creditor && (decision.outcome == .reserved || record?.act?.isEnd == true)
-        let mayRead = client.maySee(id) || decision.outcome == .accepted || wasRequested
+        let wasTold = record?.kind == .notice && decision.outcome == .noted
+        let mayRead = client.maySee(id) || decision.outcome == .accepted || wasRequested || wasTold
         if reply.payment == (mayRead ? record : nil) { return nil }
         return what + (mayRead ? ", and did not get the record in the log" : ", and got a record that never reached it")
     }

@@ -10,6 +10,9 @@ extension SimulatedWorkload {
             if let successor = successors.removeValue(forKey: resumption.successor) { companions.append(successor) }
         } else if record.kind?.isPlain == true {
             if outcome == .accepted { recent.accepted.add(record) } else { recent.failed.add(record) }
+            if outcome == .accepted, record.paysBill, let leg = record.destinationLeg(in: 156) {
+                companions.append(leg)
+            }
         }
     }
 
@@ -34,6 +37,7 @@ extension ProductLimits {
 
 /// The rest of the checker knows the invariants of products only through this.
 struct ProductInvariants {
+    fileprivate var recalledByPayer = RecalledByPayer()
     fileprivate var refundsWithinPayment = RefundsWithinPayment()
     fileprivate var paidOnce = PaidOnce()
     fileprivate var billPaidOnce = BillPaidOnce()
@@ -48,13 +52,21 @@ struct ProductInvariants {
     /// The claims of the bills up to this number may be lost.
     mutating func doubtBills(through number: UInt64) { billPaidOnce.doubtedThrough = number }
 
-    var all: [any Invariant] { [refundsWithinPayment, paidOnce, billPaidOnce] }
+    var all: [any Invariant] { [recalledByPayer, refundsWithinPayment, paidOnce, billPaidOnce] }
 }
 
 extension Checker {
+    /// A wallet or a till has found out the final state of a bill.
+    func told(_ state: BillState, of bill: Bill) {
+        if violation == nil { report(BillPaidOnce.self, products.billPaidOnce.told(state, of: bill)) }
+    }
+
     /// The log has decided a record.
     func checkProduct(of record: Instruction, _ outcome: Outcome?) {
         if outcome == .noted, let resumption = record.resumption { products.paidOnce.noted(resumption) }
+        if outcome == .noted, record.notice?.subject == .recall {
+            report(RecalledByPayer.self, products.recalledByPayer.noted(record))
+        }
         guard outcome == .accepted else { return }
         report(PaidOnce.self, products.paidOnce.accepted(record.id))
         if record.paysBill { report(BillPaidOnce.self, products.billPaidOnce.accepted(record)) }

@@ -64,6 +64,7 @@ struct Trace {
         case .spareSegment: mix(3)
         case .map: mix(8)
         case .mapTemporary: mix(9)
+        case .epoch: mix(10)
         case .segment(let number): mix(4, number)
         case .checkpointTemporary(let shard): mix(5, UInt64(shard.rawValue))
         case .checkpoint(let shard, let index): mix(6 << 16 | UInt64(shard.rawValue), index.rawValue)

@@ -314,7 +314,7 @@ extension World {
     func historyHasGoneBack() {
         for client in clients { client.readsAfter = client.readsAfter.mapValues { _ in .zero } }
         let recent = office.workload.recent
-        checker.products.doubtBills(through: recent.bills.last?.number ?? 0)
+        checker.products.doubtBills(through: recent.lastBill)
         recent.accepted = LatestRecords()
     }
 }

@@ -20,6 +20,8 @@ final class DirectoryLeader: NodePart {
     var recalling = Recalling()
     /// Who waits for the result of a command, oldest first. For what the leader does by itself this is nobody.
     private(set) var waiting = Deque<(index: LogIndex, term: Term, reply: ReplyAddress)>()
+    /// How many changes of merchants each direct participant has sent in the second that ends at `until`.
+    private var merchantChanges = (until: MonotonicTime(rawValue: 0), counts: [ParticipantID: Int]())
 
     init(of replica: DirectoryShard, _ context: NodeContext, _ links: Links, _ replicas: Replicas) {
         self.context = context
@@ -84,6 +86,16 @@ final class DirectoryLeader: NodePart {
         else { return }
         var builder = EntryBuilder()
         _ = replicas.propose(sequence.seal(&builder, wall: wall, flush: false), in: group)
+    }
+
+    /// Counts an acquirer's change of a merchant, and returns why it is kept out of the log; `nil` = it may be logged.
+    func admit(_ merchant: Merchant) -> DirectoryError? {
+        // Only the texts of a valid merchant are short.
+        guard merchant.isValid else { return .invalidMerchant }
+        if now >= merchantChanges.until { merchantChanges = (now + .seconds(1), [:]) }
+        let count = merchantChanges.counts[merchant.acquirer.direct, default: 0] + 1
+        merchantChanges.counts[merchant.acquirer.direct] = count
+        return count > Limits.merchantChanges ? .tooManyChanges : nil
     }
 
     /// Logs a command. The reply follows when the command is applied.

@@ -23,6 +23,8 @@ final class PendingCheck {
     /// Whether a fetch comes from somebody whom the id does not name, and whether it reads the record of another id.
     var isOfStranger = false
     private(set) var isDecoy = false
+    /// The secret of a bill that a fetch has come with.
+    var secret: UInt64?
     /// The records whose ids must still be looked up, with their positions in `decisions`.
     var unlocated: [(position: Int, record: Instruction)] = []
     /// The submitted records that are not compared yet, with their positions in `decisions`. For a query or a fetch,
@@ -106,11 +108,11 @@ final class PendingCheck {
     /// Completes the decision of the first open record, whose original was given up. It keeps the outcome that the
     /// index has, and gets no position. Returns `false` if the request wants the original itself.
     ///
-    /// Only the original could show that a sender whom the id does not name may learn the outcome, that a claim is the
-    /// sender's own, or that a payment is the one that an inquiry asks about. Those end as `expired`.
+    /// Only the original could show that a sender whom the id does not name may learn the outcome, that a bill or claim
+    /// is the sender's own, or that a payment is the one that an inquiry asks about. Those end as `expired`.
     func resolveFromIndex(for sender: Authority?) -> Bool {
         guard kind != .fetch, let (slot, record) = open.popFirst(), ordinals.popFirst() != nil else { return false }
-        let maySee = sender?.maySee(record.id) == true && !record.id.isClaim && record.kind != .inquiry
+        let maySee = sender?.maySee(record.id) == true && record.id.instructing != .none && record.kind != .inquiry
         let outcome = maySee ? decisions[slot].outcome : nil
         decisions[slot] = Decision(
             outcome: outcome ?? .unsupported, status: !maySee ? .expired : kind == .submit ? .duplicate : .decided,
@@ -125,7 +127,9 @@ final class PendingCheck {
     func resolve(_ status: SubmitStatus, _ original: StoredRecord, for sender: Authority?) {
         guard let (slot, record) = open.popFirst(), ordinals.popFirst() != nil else { return }
         var decision = decisions[slot]
-        let maySee = sender?.mayLearn(of: original.instruction, by: record) == true
+        let storedSecret = original.instruction.billSecret
+        let hasToken = storedSecret != 0 && storedSecret == secret ?? record.billSecret
+        let maySee = hasToken || sender?.mayLearn(of: original.instruction, by: record) == true
         // A decoy may have the requested id by chance, if it is a record that decided nothing.
         if status == .chooseAnotherSequence || isDecoy || kind == .fetch && !maySee {
             // The requested id was never decided, because the record has another one. Or it must look like that.
@@ -139,7 +143,7 @@ final class PendingCheck {
             decision.ledgerTime = original.ledgerTime
             decision.window = original.window
             let line = PaymentNotification(decision, original.instruction)
-            if kind == .fetch, sender?.mayRead(line) == true { fetched = line.payment }
+            if kind == .fetch, hasToken || sender?.mayRead(line) == true { fetched = line.payment }
         } else {
             RareEvent.thirdPartyResponse.happened()
             let outcome = late.contains(slot) ? Outcome.dayClosed : .notReserved
@@ -155,9 +159,10 @@ extension Authority {
     /// Whether the sender of a record learns the outcome of the stored record with its id.
     ///
     /// An inquiry goes by what it names, even for a party: another payment under the claimed id does not pay the bill.
-    /// A `queryOrVoid` names no bill, so only the parties learn of it.
+    /// A `queryOrVoid` names no bill. Every inquiry learns of it, or else a till would wait at a claim that the wallet
+    /// has passed.
     fileprivate func mayLearn(of stored: Instruction, by record: Instruction) -> Bool {
-        record.kind == .inquiry && stored.kind != .queryOrVoid ? record.asksAbout(stored) : maySee(stored)
+        record.kind == .inquiry ? stored.kind == .queryOrVoid || record.asksAbout(stored) : maySee(stored)
     }
 
     /// Whether a party gets the record too. A payment that never reached the creditor must not show it the payer's

@@ -9,7 +9,7 @@ final class Queries: NodePart {
     enum Want {
         /// If it has a time, the reply is held until then, or until the first id is no longer reserved.
         case query([TransactionID], holdUntil: MonotonicTime?)
-        case fetch(TransactionID)
+        case fetch(TransactionID, secret: UInt64)
         case position(ParticipantID)
         /// Only the certainty that this replica has applied everything that the shard has decided.
         case barrier(then: (Connection) -> Void)
@@ -147,8 +147,9 @@ final class Queries: NodePart {
             else { return duplicateCheck.start(check(ids, for: .query, shard, read.request)) }
             holds.add(1, to: account)
             held[slot].append(HeldQuery(ids: ids, request: read.request, account: account, until: until))
-        case .fetch(let id):
+        case .fetch(let id, let secret):
             let check = check([id], for: .fetch, shard, read.request)
+            check.secret = secret
             check.isOfStranger = links.connections[read.request.reply.connection]?.authority.maySee(id) == false
             duplicateCheck.start(check)
         case .position(let participant):

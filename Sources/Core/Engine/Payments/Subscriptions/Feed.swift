@@ -165,7 +165,7 @@ final class ShardFeeds {
             payment.authorisedBy == .debtor ? ofDebtor.union(.authorisations) : ofDebtor)
         findAudiences(
             of: payment.creditor,
-            payment.authorisedBy == .creditor ? [.credits, .authorisations] : .credits)
+            payment.authorisedBy == .creditor ? [.credits, .authorisations] : [.credits, .notices])
         findAudiences(of: payment.id.instructing, .instructed)
     }
 

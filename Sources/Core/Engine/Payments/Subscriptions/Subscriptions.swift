@@ -305,13 +305,14 @@ extension PaymentNotification {
         switch decision.outcome {
         case .accepted: .results
         case .reserved: [.authorisations, .reservations]
+        case .noted where payment.kind == .notice: [.instructed, .notices]
         default: payment.act?.isEnd == true ? [.instructed, .authorisations, .reservations] : .instructed
         }
     }
 
     /// Whether a subscription of the creditor can get this line.
     var isShownToCreditor: Bool {
-        recipients.contains(.credits)
+        recipients.contains(.credits) || recipients.contains(.notices)
             || recipients.contains(.authorisations) && payment.authorisedBy == .creditor
     }
 }

@@ -1,0 +1,209 @@
+import Foundation
+import SuanpanClearingModel
+import SuanpanClient
+import SuanpanDigests
+import Testing
+
+/// A payer's bank asks for its money back, and the payee's bank refunds or refuses.
+struct GatewayRecallTests {
+    @Test func onlyThePayerRecallsAndABlockedAccountReturnsWhatItGot() throws {
+        let cluster = try LocalCluster.up(nodes: 1, shards: 2, gateways: 2, "--replicas", "1")
+        defer { cluster.end() }
+        let (payer, payee) = try (cluster.gateway(as: 3001), cluster.gateway(as: 3002, number: 2))
+        let stranger = try cluster.addToGateway(18)
+        let (theft, recall) = (payer.id("theft"), payer.id("case-1"))
+        let order = """
+            {"amount": "800", "currency": "CNY", "debtor": {"account": "11"},
+             "creditor": {"participant": 3002, "account": "66"}}
+            """
+        #expect(try payer.put("/v1/payments/\(theft)", order).result == "accepted")
+        try cluster.mustRun(["oversight", "block", "add", "3002", "--account", "66"])
+
+        #expect(try stranger.recall(theft, 800, as: stranger.id("1")).result == "forbidden")
+        #expect(try payee.recall(theft, 800, as: payee.id("1")).result == "forbidden")
+        #expect(try payer.recall(payer.id("never"), 800, as: recall).result == "notFound")
+        #expect(try payer.recall(theft, 801, as: recall).result == "invalid")
+        #expect(try payer.recall(theft, 800, as: recall, to: 18).result == "invalid")
+        #expect(try payer.recall(theft, 800, as: theft).result == "idConflict")
+        #expect(try payer.recall(theft, 800, as: recall).result == "noted")
+        #expect(try cluster.gateway(as: 3001, number: 2).recall(theft, 800, as: recall, to: 3002).result == "noted")
+        #expect(try payer.recall(theft, 700, as: recall).result == "idConflict")
+        let notice = try payee.notice("recall").fields
+        #expect(notice["id"] as? String == recall && notice["from"] as? Int == 3001 && notice["unverified"] == nil)
+        #expect((notice["payment"] as? [String: Any])?["id"] as? String == theft)
+        #expect(notice["reason"] as? String == "FRAD" && notice["text"] as? String == "Case 7")
+
+        func refund(_ amount: Int, _ more: String = "") throws -> String? {
+            let order = #"{"original": "\#(theft)", "originalAmount": "800", "currency": "CNY", \#(more)"#
+            return try payee.put("/v1/refunds/\(payee.id("r\(amount)"))", order + #""amount": "\#(amount)"}"#).result
+        }
+        #expect(try refund(500, #""creditor": {"account": "12"},"#) == "invalid", "an accomplice's account")
+        #expect(try refund(500) == "accepted" && refund(301) == "refundExceeded")
+        #expect(try payee.recall(payee.id("r500"), 500, as: payee.id("2")).result == "invalid")
+        #expect(try stranger.refuse(recall, as: stranger.id("2")).result == "notFound")
+        #expect(try payer.refuse(recall, as: payer.id("2")).result == "notFound")
+        #expect(try payee.refuse(recall, as: payee.id("rest")).result == "noted")
+        #expect(try payer.notice("recallRefusal").fields["answers"] as? String == recall)
+        #expect(try payer.refuse(payee.id("rest"), as: payer.id("3")).result == "invalid")
+
+        // The gateways stand in for both banks, and have answered nothing.
+        #expect(try payer.eventTypes() == ["debit", "credit", "recallRefusal"] && stranger.eventTypes() == [])
+        #expect(try payee.eventTypes().count { $0 == "recall" } == 1)
+        try cluster.mustRun(["window", "cut-off"])
+        try eventually("the statement") { try payee.get("/v1/statements/3002/1/csv").status == 200 }
+        #expect(try !payee.get("/v1/statements/3002/1/csv").body.contains("case-1"))
+        try cluster.expectValidAudit()
+    }
+
+    @Test func aStrangerNeitherFloodsABankNorClosesItsCase() async throws {
+        let cluster = try LocalCluster.up(nodes: 3, shards: 1, gateways: 1)
+        defer { cluster.end() }
+        let (payer, stranger) = try (cluster.gateway(as: 3001), cluster.addToGateway(18))
+        #expect(try payer.transfer("1", 9, to: 3002).result == "accepted")
+        #expect(try payer.transfer("2", 9, to: 18).result == "accepted")
+        #expect(try payer.recall(payer.id("1"), 9, as: payer.id("case")).result == "noted")
+        #expect(try payer.get("/v1/payments/\(payer.id("case"))").status == 404)
+
+        // It names a payment that it has really got, and the recall of another one.
+        let message = """
+            {"id": "\(stranger.id("1"))", "amount": "9", "currency": "CNY", "creditor": {"participant": 3001},
+             "original": "\(payer.id("2"))", "notice": {"subject": "recallRefusal", "answers": "\(payer.id("case"))"}}
+            """
+        let digest = Digest(of: Array(message.utf8))
+        #expect(try stranger.put("/v1/messages/\(stranger.id("1"))/\(digest)", message).status == 200)
+        let client = try await cluster.connect(as: 18)
+        defer { client.close() }
+        let refusal = Notice(.recallRefusal, to: ParticipantID(3001), about: TransactionID(payer.id("2")))
+        // Only the last one has its message.
+        for number in (1...5).reversed() {
+            let id = try #require(TransactionID(stranger.id("\(number)")))
+            var record = Instruction.notice(refusal, id: id, amount: 9, currency: 156)
+            record.messageDigest = digest
+            #expect(try await client.submit(record).outcome == .noted)
+        }
+        let forged = try payer.notice("recallRefusal")
+        #expect(forged.fields["unverified"] as? Bool == true && forged.document.isEmpty)
+        #expect(try payer.get("/v1/events?last=3").body.contains(#""type":"debit""#))
+    }
+
+    @Test func aBankRecallsAndRefusesInISO20022() throws {
+        let cluster = try LocalCluster.up(nodes: 1, shards: 2, gateways: 1, "--replicas", "1")
+        defer { cluster.end() }
+        let (payer, payee) = try (
+            XMLBank(caller: cluster.gateway(as: 3001)), XMLBank(caller: cluster.gateway(as: 3002))
+        )
+        let uetr = "<OrgnlUETR>\(XMLBank.uetr(1))</OrgnlUETR>"
+        #expect(try payer.send(payer.pacs008(payer.transfer("T", uetr: 1, "8", to: 3002))) == "200 ACSP")
+        #expect(try payee.send(payee.camt056(uetr)) == "422 AG09")
+        #expect(try payer.send(payer.camt056(uetr)) == "200 RCVD" && payer.send(payer.camt056(uetr)) == "200 RCVD")
+        let request = try payee.caller.notice("recall").document
+        try payee.validate(request)
+        #expect(try payee.read(request, "OrgnlUETR") == XMLBank.uetr(1) && payee.read(request, "Rsn/Cd") == "DUPL")
+
+        let name = try payee.read(request, "Case/Id")
+        #expect(try payer.send(payer.camt029(name)) == "422 AG09")
+        #expect(try payee.send(payee.camt029(name).replacing("RJCR", with: "CNCL")) == "422 CH16")
+        #expect(try payee.send(payee.camt029(name)) == "200 RCVD")
+        let refusal = try payer.caller.notice("recallRefusal").document
+        try payer.validate(refusal)
+        #expect(try payer.read(refusal, "RslvdCase/Id") == "CASE-1" && payer.read(refusal, "Rsn/Cd") == "NOAS")
+        #expect(try payee.send(payee.pacs004("<RtrId>1</RtrId>" + uetr, "8")) == "200 ACSP", "a refusal binds nobody")
+        #expect(try payee.caller.eventTypes().count { $0 == "recall" } == 1)
+    }
+
+    @Test func aPaymentOfAForgottenDayIsRecalledAndRefundedOnce() throws {
+        let cluster = try LocalCluster.up(
+            nodes: 1, shards: 1, gateways: 1, "--replicas", "1", "--retained-days", "1", "--allow-faults")
+        defer { cluster.end() }
+        let (payer, payee) = try (cluster.gateway(as: 3001), cluster.gateway(as: 3002))
+        let (old, early) = (payer.id("old"), payer.id("early"))
+        func refund(as id: String) throws -> String? {
+            let order = #"{"original": "\#(old)", "originalAmount": "9", "amount": "1", "currency": "CNY"}"#
+            return try payee.put("/v1/refunds/\(id)", order).result
+        }
+        #expect(try payer.transfer("old", 9, to: 3002).result == "accepted" && refund(as: payee.id("a")) == "accepted")
+        #expect(try payer.recall(old, 1, as: early).result == "noted")
+        _ = try payee.notice("recall")
+        try cluster.mustRun(["window", "cut-off"])
+        try cluster.mustRun(["settle"])
+        var day = Payment(sequence: 1).id.day
+        for _ in 1...3 {
+            day = day.next
+            try cluster.mustRun(["cluster", "clock", "1", "--ahead", "24h"])
+            try cluster.restart(.node(1))
+            try eventually("the next day") { try payer.get("/v1/caller").json["day"] as? String == day.compactText }
+        }
+        try eventually("the first day's end") { try payer.get("/v1/payments/\(old)").status == 410 }
+        func id(_ bank: Int, _ reference: String) -> String { "\(bank)-\(bank)-\(day.compactText)-\(reference)" }
+
+        #expect(try payee.refuse(early, as: id(3002, "no")).result == "noted")
+        #expect(try payer.recall(old, 8, as: id(3001, "late")).result == "noted")
+        #expect(try payee.notice("recall", id: id(3001, "late")).fields["payment"] != nil)
+        let bank = XMLBank(caller: payer)
+        let date = day.start(offsetMinutes: 0).date
+        #expect(
+            try bank.send(bank.camt056("<OrgnlTxId>old</OrgnlTxId>").replacing(bank.date, with: date)) == "200 RCVD")
+        #expect(try refund(as: id(3002, "a")) == "possibleDuplicate" && refund(as: id(3002, "b")) == "accepted")
+    }
+}
+
+extension GatewayCaller.Reply {
+    /// The outcome, or the code of the problem.
+    fileprivate var result: String? { (json["outcome"] ?? json["code"]) as? String }
+}
+
+extension GatewayCaller {
+    fileprivate func recall(_ original: String, _ amount: Int, as id: String, to payee: Int? = nil) throws -> Reply {
+        let order = """
+            {"original": "\(original)", "amount": "\(amount)", "currency": "CNY", "reason": "FRAD", "text": "Case 7",
+             "to": \(payee?.description ?? "null")}
+            """
+        return try put("/v1/recalls/\(id)", order)
+    }
+
+    fileprivate func refuse(_ request: String, as id: String) throws -> Reply {
+        try put("/v1/refusals/\(id)", #"{"answers": "\#(request)", "reason": "AM04"}"#)
+    }
+
+    private func allEvents() throws -> [[String: Any]] {
+        try get("/v1/events?format=iso20022").json["events"] as? [[String: Any]] ?? []
+    }
+
+    fileprivate func eventTypes() throws -> [String] { try allEvents().compactMap { $0["type"] as? String } }
+
+    /// Waits for a notice.
+    fileprivate func notice(_ type: String, id: String? = nil) throws -> (fields: [String: Any], document: String) {
+        var found: (fields: [String: Any], document: String)?
+        try eventually("the event \(type)") {
+            for event in try allEvents() where event["type"] as? String == type {
+                let fields = event["notice"] as? [String: Any] ?? [:]
+                guard id == nil || fields["id"] as? String == id else { continue }
+                found = (fields, (event["iso20022"] as? [String: String])?.values.first ?? "")
+            }
+            return found != nil
+        }
+        return try #require(found)
+    }
+}
+
+extension XMLBank {
+    private func investigation(_ type: String, _ body: String, _ content: String) -> String {
+        """
+        <Document xmlns="urn:iso:std:iso:20022:tech:xsd:\(type)"><\(body)>
+        <Assgnmt><Id>1</Id><CreDtTm>\(date)T00:00:00+08:00</CreDtTm></Assgnmt>\(content)</\(body)></Document>
+        """
+    }
+
+    fileprivate func camt056(_ ids: String) -> String {
+        let transaction = "<TxInf>\(ids)<CxlRsnInf><Rsn><Cd>DUPL</Cd></Rsn></CxlRsnInf></TxInf>"
+        return investigation(
+            "camt.056.001.08", "FIToFIPmtCxlReq", "<Case><Id>CASE-1</Id></Case><Undrlyg>\(transaction)</Undrlyg>")
+    }
+
+    fileprivate func camt029(_ name: String) -> String {
+        let transaction = "<TxInfAndSts><CxlStsRsnInf><Rsn><Cd>NOAS</Cd></Rsn></CxlStsRsnInf></TxInfAndSts>"
+        return investigation(
+            "camt.029.001.09", "RsltnOfInvstgtn",
+            "<RslvdCase><Id>\(name)</Id></RslvdCase><Sts><Conf>RJCR</Conf></Sts><CxlDtls>\(transaction)</CxlDtls>")
+    }
+}

@@ -1,0 +1,98 @@
+import Foundation
+import SuanpanArchiveRows
+import SuanpanClearingModel
+import SuanpanClientCore
+import SuanpanOversight
+import SuanpanWire
+import Testing
+
+/// An archive whose first window is open, and an analyst's rules about the payers in it.
+private final class Desk {
+    let folder: String
+    let writer: ArchiveWriter
+    private(set) var transfers = Transfers()
+
+    init(_ folder: String) async throws {
+        self.folder = folder
+        writer = try await ArchiveWriter(folder: folder, start: .sample(0), duckDB: DuckDB())
+        try FileManager.default.createDirectory(atPath: "\(folder)/rules", withIntermediateDirectories: true)
+    }
+
+    func archive() throws -> Archive { try Archive(folder: folder, scope: .all) }
+    func cases() throws -> [Case] { try archive().cases() ?? [] }
+
+    func pay(_ amount: UInt64, from payer: UInt32) async throws {
+        transfers.pay(amount, from: payer, to: 9)
+        var batch = OutcomeBatch(cursor: .sample(transfers.lines.count))
+        batch.append(Array(transfers.lines.suffix(1)))
+        try await writer.write(batch)
+    }
+
+    /// The rule gives each payment another day. Returns the numbers of the cases that the check has opened.
+    func check(_ condition: String, as name: String = "mine", scope: Archive.Scope = .all) async throws -> [Int] {
+        let sql = """
+            SELECT day + sequence::INTEGER AS day, debtor AS participant, debtor_account AS account, currency,
+                amount AS figure, id AS payment FROM payments WHERE \(condition)
+            """
+        try sql.write(toFile: "\(folder)/rules/\(name).sql", atomically: true, encoding: .utf8)
+        let (rule, archive) = (Rule(name: name, sql: sql), try Archive(folder: folder, scope: scope))
+        return try await archive.record([(rule, try await archive.run([rule])[0].get())]).map(\.number)
+    }
+}
+
+struct CaseTests {
+    @Test func aCaseHasAllDaysAndOpensAgainOnlyForALaterPayment() async throws {
+        try await withArchiveFolder { folder in
+            let desk = try await Desk(folder)
+            for amount: UInt64 in [5, 7] { try await desk.pay(amount, from: 1) }
+            #expect(try await desk.check("true") == [1])
+            #expect(try await desk.check("true") == [])
+            let closed = try desk.archive().closeCase(1, reason: "wages", at: .zero)
+            #expect(closed.days.count == 2 && closed.amount == 12 && closed.figure == 7)
+            #expect(closed.origins == desk.transfers.lines.map(\.payment.id))
+            #expect(try await desk.check("amount > 0") == [])
+            try await desk.pay(1, from: 1)
+            #expect(try await desk.check("amount > 0") == [1])
+            #expect(try desk.cases().map { $0.closures.map(\.reason) } == [["wages"]])
+            #expect(try desk.cases()[0].origins == [desk.transfers.lines[2].payment.id], "the wages are not traced")
+        }
+    }
+
+    @Test func casesAreRankedAndAChangedRuleSupersedesThem() async throws {
+        try await withArchiveFolder { folder in
+            let desk = try await Desk(folder)
+            func ranking() throws -> [String] { try desk.cases().ranked.map { "\($0.rule) \($0.amount) \($0.status)" } }
+            try await desk.pay(5, from: 1)
+            try await desk.pay(2, from: 1)
+            try await desk.pay(90, from: 2)
+            _ = try await desk.check("true")
+            #expect(try ranking() == ["mine 90 open", "mine 7 open"])
+            _ = try await desk.check("amount = 2", as: "other")
+            _ = try await desk.check("amount = 5", scope: .written(since: .zero))
+            #expect(try ranking() == ["mine 5 open", "other 2 open", "mine 90 open"])
+            try FileManager.default.removeItem(atPath: "\(folder)/rules/other.sql")
+            _ = try await desk.check("amount = 5")
+            #expect(try ranking() == ["mine 5 open", "mine 90 superseded", "other 2 superseded"])
+        }
+    }
+
+    @Test func theOpenWindowIsProvisionalAndInNoFigureOfTheReport() async throws {
+        try await withArchiveFolder { folder in
+            let desk = try await Desk(folder)
+            func report() async throws -> Report { try await Report(of: Archive(folder: folder)) }
+            try await desk.pay(5, from: 1)
+            let theft = desk.transfers.lines[0].payment
+            _ = try await desk.check("true")
+            let early = try await report()
+            #expect(early.sections[0]["evidence"] == ["provisional"] && early["success"].rows.isEmpty)
+            #expect(try await desk.archive().trace(theft).isProvisional)
+            let later = WallTime(milliseconds: UInt64(Date.now.timeIntervalSince1970 + 60) * 1_000)
+            #expect(try await Archive(folder: folder, scope: .written(since: later)).extent().outcomes == 0)
+
+            try await desk.writer.check([closedReport(of: desk.transfers.lines, window: 1)], state: NetworkState())
+            #expect(try await desk.check("true") == [])
+            #expect(try await report().sections[0]["evidence"] == ["complete"])
+            #expect(try await !desk.archive().trace(theft).isProvisional)
+        }
+    }
+}
