@@ -97,8 +97,8 @@ let sources: [Target] = [
         "Workspace", "AsyncAlgorithms", "SystemPackage"),
     coldLibrary(
         "Operations/GatewayProcess", imports: "Cards", "ClearingModel", "CommandSupport", "Configuration", "FX",
-        "Faults", "Files", "Gateway", "GatewayStore", "HTTP", "ISO20022", "Service", "SuanpanClient", "TLS", "Text",
-        "Workspace", "Logging", "ServiceLifecycle"),
+        "Faults", "Files", "Gateway", "GatewayStore", "HTTP", "ISO20022", "SQL", "Service", "SuanpanClient", "TLS",
+        "Text", "Workspace", "Logging", "ServiceLifecycle"),
 
     // Independent checks of the core.
     library("Verification/Audit", imports: "CChecksum", "ClearingModel", "Text"),
@@ -157,7 +157,8 @@ let tests: [Target] = [
     testKit("ToolTestKit", imports: "ClearingModel"),
 
     test(
-        "AuditTests", imports: "Audit", "Backup", "ClearingModel", "FileFormats", "Ledger", "LogStore", "LogTestKit",
+        "AuditTests", imports: "Audit", "Backup", "ClearingModel", "Codes", "Digests", "Engine", "EngineTestKit",
+        "FileFormats", "GatewayModel", "GatewayStore", "Growth", "ISO20022", "Ledger", "LogStore", "LogTestKit",
         "Raft", "TestKit", "Text", "Wire"),
     test("CardsTests", imports: "Cards", "ClearingModel", "SQL", "Wire", "NIOCore"),
     test("ClearingModelTests", imports: "ClearingModel"),

@@ -5,6 +5,11 @@
   run [NAME...]    builds the copy, and runs worlds until each mutation has died
   rates [NAME...]  runs all 100 worlds of each mutation, and says how many of them kill it
 
+The copy also has the invented cluster version of Tests/NextVersion.
+
+  next                  builds the program that knows this version, and prints its path
+  upgrades OPTION...    runs the simulator with these options, on nodes that go forth and back, and upgrade
+
 docs/internals/simulation.md describes the files.
 """
 import argparse
@@ -24,8 +29,9 @@ import tomllib
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 COPY = ROOT / ".build/mutations"
 SIMULATOR = COPY / ".build/release/simulator"
-# What SwiftPM needs to load the package, and what builds it.
-COPIED = ["Package.swift", "Sources", "Tests", "docs/examples", "scripts"]
+NEXT_VERSION = ROOT / "Tests/NextVersion"
+# What SwiftPM needs to load the package, what the program embeds, and what builds it.
+COPIED = ["Package.swift", "Sources", "Tests", "cluster", "docs", "scripts"]
 # The enums that list the values of the keys `profile` and `script`.
 PLANS = {
     "profile": "Sources/Verification/Simulation/Plan/WorldProfile.swift",
@@ -64,16 +70,33 @@ def require(condition, problem):
         raise ValueError(problem)
 
 
-def read_edit(table):
+def read_edit(table, changed):
+    """`changed` has the texts that replace those of the sources, by path."""
     require(isinstance(table, dict) and table.keys() == {"path", "old", "new"}, "an edit has path, old and new")
     require(all(isinstance(value, str) for value in table.values()), "path, old and new are strings")
     path = table["path"]
     old = table["old"]
     require(path.startswith("Sources/"), f"{path} is not under Sources")
-    text = (ROOT / path).read_text("utf-8")
+    text = changed.get(path) or (ROOT / path).read_text("utf-8")
     require(text.count(old) == 1, f"this old text matches {text.count(old)} times in {path}, and not once:\n{old}")
     start = text.index(old)
     return Edit(path, start, start + len(old), table["new"])
+
+
+@functools.cache
+def next_version():
+    """Returns the files that the invented version adds or changes, by path. Mutations are applied on top of them."""
+    added = NEXT_VERSION.glob("*.swift")
+    changed = {f"Sources/Verification/Simulation/{file.name}": file.read_text("utf-8") for file in added}
+    for file in sorted(NEXT_VERSION.glob("*.toml")):
+        try:
+            for table in tomllib.loads(file.read_text("utf-8"))["edit"]:
+                edit = read_edit(table, changed)
+                text = changed.get(edit.path) or (ROOT / edit.path).read_text("utf-8")
+                changed[edit.path] = text[: edit.start] + edit.new + text[edit.end :]
+        except (ValueError, OSError) as problem:
+            sys.exit(f"{file.relative_to(ROOT)}: {problem}")
+    return changed
 
 
 def read_mutation(file):
@@ -81,11 +104,12 @@ def read_mutation(file):
     table = tomllib.loads(file.read_text("utf-8"))
     plan = "script" if "script" in table else "profile"
     require(table.keys() == {plan, "invariants", "edit"}, "the keys are profile or script, invariants and edit")
-    known = re.findall(r"^    case (\w+)$", (ROOT / PLANS[plan]).read_text("utf-8"), re.MULTILINE)
+    plans = next_version().get(PLANS[plan]) or (ROOT / PLANS[plan]).read_text("utf-8")
+    known = re.findall(r"^    case (\w+)$", plans, re.MULTILINE)
     require(table[plan] in known, f"the {plan} is none of {', '.join(known)}")
     for key in ["invariants", "edit"]:
         require(isinstance(table[key], list) and table[key], f"{key} is a list that is not empty")
-    edits = [read_edit(edit) for edit in table["edit"]]
+    edits = [read_edit(edit, next_version()) for edit in table["edit"]]
     switches = {name for edit in edits for name in re.findall(r"Mutation\.active [=!]= \.(\w+)", edit.new)}
     require(switches == {file.stem}, f"the new text needs the switch 'Mutation.active == .{file.stem}', and no other")
     return Mutation(file.stem, f"--{plan} {table[plan]}", table["invariants"], edits)
@@ -116,9 +140,10 @@ def copied_files(root):
     return {str(file.relative_to(root)) for file in found}
 
 
-def build(mutations):
+def write_copy(mutations):
     """Writes only the files of the copy that differ, so that the others keep their times and are not compiled again."""
     files = {path: (ROOT / path).read_bytes() for path in copied_files(ROOT)}
+    files |= {path: text.encode() for path, text in next_version().items()}
     # From the end of each file to its start, so that no edit moves the next one.
     for edit in sorted((edit for one in mutations for edit in one.edits), key=lambda edit: -edit.start):
         text = files[edit.path].decode()
@@ -135,7 +160,11 @@ def build(mutations):
             file.write_bytes(content)
             if path.startswith("scripts/"):
                 shutil.copymode(ROOT / path, file)
-    command = [COPY / "scripts/swift.sh", "build", "--product", "simulator"]
+
+
+def build(mutations, product="simulator"):
+    write_copy(mutations)
+    command = [COPY / "scripts/swift.sh", "build", "--product", product]
     if subprocess.run(command, stdout=sys.stderr).returncode != 0:
         sys.exit(f"The mutated sources in {COPY} do not build.")
 
@@ -201,8 +230,11 @@ def test_all(mutations, test, workers):
 
 
 def main():
+    if sys.argv[1:2] == ["upgrades"]:
+        build(read_all())
+        os.execve(SIMULATOR, [SIMULATOR, *sys.argv[2:]], os.environ | {"SUANPAN_UPGRADES": "1"})
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("command", choices=["check", "run", "rates"])
+    parser.add_argument("command", choices=["check", "run", "rates", "next", "upgrades"])
     parser.add_argument("names", nargs="*", default=[], metavar="NAME", help="default: all mutations")
     parser.add_argument("--workers", type=int, default=len(os.sched_getaffinity(0)), help="default: one for each core")
     arguments = parser.parse_intermixed_args()
@@ -211,6 +243,9 @@ def main():
         parser.error(f"Tests/Mutations has no {', '.join(sorted(unknown))}")
     if arguments.command == "check":
         return
+    if arguments.command == "next":
+        build(mutations, "suanpan")
+        return print(SIMULATOR.with_name("suanpan"))
     build(mutations)
     chosen = [one for one in mutations if not arguments.names or one.name in arguments.names]
     test_all(chosen, first_kill if arguments.command == "run" else kill_rate, arguments.workers)

@@ -22,6 +22,7 @@ declare -A paths=(
     [fuzz]='Tests/Fuzzer/|scripts/fuzz|Support/Text/(JSON|CSV)|XMLReader|CardMessage|FrameDecoder'
     [oversight]='Oversight|oversight|ArchiveRows|Judges/spark'
     [monitoring]='Console|console|monitoring|Metrics|Judges/browser'
+    [upgrade]='ClusterVersion|Tests/NextVersion/|[Uu]pgrade|Workspace\+Programs'
     [library]='Sources/Client/|Tests/Consumer/|Package\.swift'
 )
 mapfile -t others < <(printf '%s\n' "${!paths[@]}" | sort)
@@ -51,6 +52,7 @@ run_slice() {
         simulation)
             step 'tests of the simulator' scripts/swift.sh test Simulation
             step mutations scripts/mutations.py run
+            step 'worlds with two versions' scripts/mutations.py upgrades --count 200
             ;;
         nodes) step 'real nodes and their operation' processes --skip "$essential|$timed|$examples|$payments" ;;
         payments) step 'products on real clusters' processes --filter "$payments" --skip "$timed" ;;
@@ -75,6 +77,7 @@ run_slice() {
             step 'the console in Chromium' scripts/with-console.sh Tests/Judges/browser.py
             step 'alerts in Prometheus' Tests/Judges/monitoring-test.sh
             ;;
+        upgrade) step 'forth, back, forth, and an upgrade' scripts/upgrade-test.sh ;;
         library) step 'the library in another package' scripts/library-test.sh ;;
     esac
 }

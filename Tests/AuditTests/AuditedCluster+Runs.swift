@@ -77,7 +77,9 @@ extension AuditedCluster {
         edit: (inout RunContent) -> Void = { _ in }
     ) -> String {
         let (first, last) = (memtables[0], memtables[memtables.count - 1])
-        let name = RunName(kind, ShardID(UInt16(shard)), first.from..<last.from + Self.runRecords, digest: last.digest)
+        let name = RunName(
+            kind, ShardID(UInt16(shard)), first.from..<last.from + Self.runRecords, digest: last.digest, version: .first
+        )
         var content = RunContent(
             startDigest: first.startDigest,
             outcomes: memtables.flatMap { $0.outcomes($0.from..<$0.from + Self.runRecords) },

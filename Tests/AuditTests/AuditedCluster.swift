@@ -25,6 +25,8 @@ final class AuditedCluster {
     private var directorySequence: EntrySequence
     private(set) var indexes: [LogIndex]
     var term = Term(1)
+    /// For the headers of the next entries.
+    var version = ClusterVersion.first
     var journal: [String] = []
     var random: SeededRandom
     var nextSequence: UInt64 = 1
@@ -42,8 +44,9 @@ final class AuditedCluster {
     var accepted = 0
     /// For the headers of the clearing shards' next entries, in microseconds.
     var timeShift: Int64 = 0
-    /// Memtables are small, so that the horizon rises in every test.
+    /// Memtables are small, so that the horizon rises in every test. Tests/Fixtures depends on both numbers.
     static let runRecords = 32
+    static let ceilings = 64
     /// Lets a test play a leader that writes wrong facts.
     var editFacts: (inout [Fact]) -> Void = { _ in }
     /// The memtables that have left the ledgers, by shard.
@@ -90,9 +93,9 @@ final class AuditedCluster {
         for _ in 0..<rounds { round() }
     }
 
-    private static func newLedger(_ shard: ShardID, _ topology: ClusterTopology) -> ShardLedger {
+    static func newLedger(_ shard: ShardID, _ topology: ClusterTopology) -> ShardLedger {
         var options = LedgerOptions()
-        (options.runRecords, options.ceilings) = (runRecords, 64)
+        (options.runRecords, options.ceilings) = (runRecords, ceilings)
         return ShardLedger(
             shard: shard, cluster: topology.cluster, slots: topology.slots, shardCount: topology.shardCount,
             calendar: topology.calendar, options: options)
@@ -186,6 +189,7 @@ final class AuditedCluster {
         fill(&builder)
         if !deaf.contains(shard) { sequences[shard - 1].windows.raise(to: directoryLedger.windows) }
         sequences[shard - 1].horizon = ledger(shard).memtables.last!.from
+        sequences[shard - 1].version = version
         let sealed = sequences[shard - 1].seal(&builder, wall: wall, flush: flush, timeShift: timeShift)
         let slab = addingFacts(to: sealed, of: shard)
         append(.data, slab, shard: shard, to: chosen)
@@ -219,6 +223,7 @@ final class AuditedCluster {
         var builder = EntryBuilder()
         let added = add(&builder)
         precondition(added)
+        directorySequence.version = version
         let slab = directorySequence.seal(&builder, wall: wall, flush: false)
         append(.data, slab, shard: 0)
         var replies: [DirectoryReply] = []

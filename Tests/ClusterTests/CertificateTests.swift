@@ -215,10 +215,10 @@ extension LocalCluster {
     /// A client's hello, by docs/reference/protocol.md.
     func hello(_ cluster: ClusterID) -> [UInt8] {
         func bytes(_ value: some FixedWidthInteger) -> [UInt8] { withUnsafeBytes(of: value.littleEndian, Array.init) }
-        let version = UInt16(FrameHeader.version)
+        let version = UInt16(ClusterVersion.highest.rawValue)
         let body: [UInt8] =
             bytes(version) + bytes(version) + bytes(cluster.high) + bytes(cluster.low) + [0] + bytes(UInt32(0))
             + bytes(UInt32(0)) + bytes(UInt16(4)) + Array("test".utf8) + bytes(UInt64(0))
-        return bytes(UInt32(16 + body.count)) + [1, FrameHeader.version, 0, 0] + bytes(UInt64(0)) + body
+        return bytes(UInt32(16 + body.count)) + [1, ClusterVersion.highest.rawValue, 0, 0] + bytes(UInt64(0)) + body
     }
 }

@@ -41,7 +41,7 @@ struct DrawnScenarioTests {
     private static func suspects(_ fault: Fault) -> Set<String> {
         let targets: [Target]
         switch fault {
-        case .kill(let target), .pause(let target), .powerOff(let target), .restart(let target), .wipe(let target):
+        case .kill(let target), .pause(let target), .powerOff(let target), .restart(let target, _), .wipe(let target):
             targets = [target]
         case .disk(let target, _), .clock(let target, _): targets = [target]
         case .partition(let links), .reset(let links), .slow(let links, _):
@@ -50,7 +50,7 @@ struct DrawnScenarioTests {
             case .between(let one, let other, _): targets = [one, other]
             case .ring: targets = []
             }
-        case .bank, .centralBank, .gateway, .day, .addNode, .decommission, .rebalance, .recover: targets = []
+        case .bank, .centralBank, .gateway, .day, .addNode, .decommission, .rebalance, .recover, .upgrade: targets = []
         case .pauseGateway, .insideGateways: targets = []
         }
         // Several nodes, or all of them, are more than one victim.

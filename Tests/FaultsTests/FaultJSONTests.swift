@@ -30,6 +30,12 @@ struct FaultJSONTests {
         #expect(try Fault(json: json) == fault)
     }
 
+    @Test func theConsoleCannotRunAProgram() {
+        let json = #"{"restart":{"node":"1","program":"/bin/sh"}}"#
+        let error = #expect(throws: ConfigurationError.self) { try Fault(json: json) }
+        #expect(error?.problem == "only a scenario can name a program")
+    }
+
     @Test(arguments: [
         ("", "no fault is given", #"{"kill": "3"}"#),
         ("{}", "no fault is given", #"{"kill": "3"}"#),

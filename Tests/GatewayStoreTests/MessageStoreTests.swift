@@ -159,6 +159,18 @@ struct MessageStoreTests {
         try await store.check()
     }
 
+    @Test(.enabled(if: Place.server != nil))
+    func postgresMayHaveMoreColumnsButNoNewerVersion() async throws {
+        let place = try await Place(.postgres)
+        try await place.open().put([row(1)])
+        try await place.psql("ALTER TABLE messages ADD COLUMN later INTEGER", at: place.location)
+        try await place.open().put([row(2)])
+        try await place.psql("UPDATE store_version SET needed = \(StoreVersion.known + 1)", at: place.location)
+        let error = await #expect(throws: StoreError.self) { try await place.open().put([row(3)]) }
+        #expect(error?.needsNewerProgram == true)
+        #expect(throws: StoreError.self) { try StoreVersion.check([place.location]) }
+    }
+
     /// Only a server on this machine can be frozen.
     @Test(.enabled(if: Place.server?.contains("host=/") == true))
     func aFrozenPostgresIsLeft() async throws {

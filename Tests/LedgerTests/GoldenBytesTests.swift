@@ -14,13 +14,13 @@ struct GoldenBytesTests {
     }
 
     @Test("an entry with every section of a clearing shard")
-    func entry() { expect(EntryFormatTests.full(), 0x2E9D_8D3B) }
+    func entry() { expect(EntryFormatTests.full(), 0x1F4A_A7AB) }
 
     @Test("the state of a clearing shard")
     func shard() {
         var world = RandomWorld(seed: 11)
         for _ in 0..<400 { world.step() }
-        expect(world.driver.ledger.encodeState(), 0x8C5A_54FC)
+        expect(world.driver.ledger.encodeState(), 0xF5C3_9289)
     }
 
     @Test("the state of the directory, and a page of it")
@@ -38,10 +38,10 @@ struct GoldenBytesTests {
         #expect(replies.allSatisfy { $0.failures.isEmpty })
         let reply = driver.apply(.schedule(seconds: 7_200))
         #expect(reply?.result == .done)
-        expect(driver.ledger.encodeState(), 0x8C25_78EC)
+        expect(driver.ledger.encodeState(), 0xC0DC_B5FD)
         let page = try #require(driver.ledger.update(after: .zero, maxBytes: 1_000))
         var writer = WireWriter()
         page.encode(into: &writer)
-        expect(Slab(writer.bytes), 0xFD0C_1C0D)
+        expect(Slab(writer.bytes), 0xEC7C_5C8D)
     }
 }

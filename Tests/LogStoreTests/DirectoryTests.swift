@@ -47,19 +47,39 @@ import Testing
         #expect("\(harness.events.refusal!)".contains("joins with a new incarnation"))
     }
 
-    @Test func aDirectoryOfAnotherProgramVersionIsRefused() throws {
+    /// Gives a header another version, and the right checksum.
+    private static func forge(_ bytes: inout [UInt8], header: Range<Int>, version: UInt8, at offset: Int = 8) {
+        bytes[header.lowerBound + offset] = version
+        let checksum = bytes[header.dropLast(4)].withUnsafeBytes { crc32c($0) }
+        bytes.replaceSubrange(header.suffix(4), with: withUnsafeBytes(of: checksum) { Array($0) })
+    }
+
+    /// The last development build before 0.1 wrote 13.
+    @Test(arguments: [FileName.identity, .segment(1), .spareSegment, .checkpoint(ShardID(1), LogIndex(9))], [2, 13])
+    func aFileOfAnUnknownVersionIsRefusedBeforeAnyWrite(file: FileName, version: Int) throws {
         let harness = LogHarness.fresh()
-        harness.disk.edit(.identity) { bytes in
-            for block in [0, 4_096] {
-                bytes[block + 8] = 2
-                let checksum = bytes[block..<block + 60].withUnsafeBytes { crc32c($0) }
-                for byte in 0..<4 { bytes[block + 60 + byte] = UInt8(truncatingIfNeeded: checksum >> UInt32(8 * byte)) }
-            }
-        }
+        harness.snapshot(ShardID(1), index: LogIndex(9), term: Term(1), state: [1, 2, 3])
+        harness.disk.put(.checkpointTemporary(ShardID(1)), [1])
+        let size = file.isSegment || file == .identity ? 64 : 4_096
+        harness.disk.edit(file) { Self.forge(&$0, header: 0..<size, version: UInt8(version)) }
+        let before = harness.disk.names.map(harness.disk.bytes)
         harness.reopen()
         harness.settle()
-        #expect(harness.events.refusal == .unsupportedVersion(2, file: .identity))
-        #expect("\(harness.events.refusal!)".contains("identity has format version 2, this program reads 13"))
+        let error = VersionError(ClusterVersion(field: version), of: "the file '\(file)'")
+        #expect(harness.events.refusal == .otherVersion(error))
+        #expect(harness.disk.names.map(harness.disk.bytes) == before)
+    }
+
+    @Test func aScannedBatchOfAnUnknownVersionStopsNothing() throws {
+        let harness = LogHarness.fresh()
+        let place = LogAddress(segment: 1, offset: harness.log.lastAddress.offset + 4_096)
+        harness.disk.edit(.segment(1)) { bytes in
+            var header = Array(bytes[4_096..<4_096 + 192])
+            header.replaceSubrange(32..<40, with: withUnsafeBytes(of: place.rawValue) { Array($0) })
+            Self.forge(&header, header: header.indices, version: 200, at: 4)
+            bytes.replaceSubrange(place.offset..<place.offset + 192, with: header)
+        }
+        #expect(try #require(harness.recover()).allSatisfy { $0.holes.isEmpty })
     }
 
     @Test func theSegmentsSpeakWhereTheIdentityIsLost() throws {

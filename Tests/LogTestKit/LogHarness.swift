@@ -135,7 +135,8 @@ package final class LogHarness {
     package func snapshot(_ shard: ShardID, index: LogIndex, term: Term, state: [UInt8]) {
         log.beginSnapshot(shard: shard, index: index, sectionBytes: [UInt64(state.count)], ops: &ops)
         state.withUnsafeBytes { log.appendSnapshot($0, ops: &ops) }
-        log.finishSnapshot(at: SnapshotHead(index: index, term: term, membership: LogHarness.membership), ops: &ops)
+        let head = SnapshotHead(index: index, term: term, membership: LogHarness.membership)
+        log.finishSnapshot(at: head, version: .first, ops: &ops)
         settle()
     }
 

@@ -45,7 +45,7 @@ struct ClientMessageTests {
         }
     }
 
-    @Test("the hello of the version before is read far enough to refuse it")
+    @Test("the hello of another version is read far enough to refuse it")
     func olderHello() throws {
         var bytes = Array(Self.body(Samples.hello).dropLast(8))
         (bytes[0], bytes[2]) = (4, 4)
@@ -120,9 +120,9 @@ struct ClientMessageTests {
         #expect(error(Samples.position) { $0[6] = 99 } == .invalid(field: "participant status", value: 99))
         #expect(error(OperateRequest(Samples.operations[0])) { $0[0] = 50 } == .invalid(field: "operation", value: 50))
         #expect(error(Samples.census) { $0[0] = 0 } == .invalid(field: "map number", value: 0))
-        #expect(error(Samples.census) { $0[24] = 0 } == .invalid(field: "dead after", value: 0))
+        #expect(error(Samples.census) { $0[26] = 0 } == .invalid(field: "dead after", value: 0))
         #expect(error(Samples.prepare) { $0[5] = 2 } == .invalid(field: "number of the first map", value: 2))
-        #expect(error(MapEditRequest.blank) { $0[8] = 9 } == .invalid(field: "map edit", value: 9))
+        #expect(error(MapEditRequest.blank) { $0[8] = 99 } == .invalid(field: "map edit", value: 99))
         let cutOff = WindowRequest(Samples.windowOperations[0])
         #expect(error(cutOff) { $0[0] = 2 } == .invalid(field: "window operation", value: 2))
         #expect(error(cutOff) { $0[1] = 5 } == .invalid(field: "window operation", value: 5))

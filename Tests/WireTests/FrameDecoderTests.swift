@@ -59,17 +59,17 @@ struct FrameDecoderTests {
     @Test("hello and refusal are read whatever their version is, so that both sides learn why they part")
     func otherVersions() {
         var hello = Hello(cluster: ClusterID(high: 1, low: 2), side: .client, name: "older")
-        (hello.minimumVersion, hello.maximumVersion) = (1, 1)
+        (hello.minimumVersion, hello.maximumVersion) = (9, 9)
         let refusal = Refusal(.unsupportedVersion, message: "use the same version of the program")
         for message in [hello, refusal] as [any ClientMessage] {
             var writer = WireWriter()
             message.encode(request: 0, into: &writer)
-            writer.bytes[5] = 1
+            writer.bytes[5] = 9
             var types: [FrameType] = []
             var decoder = FrameDecoder()
             let error = writer.bytes.withUnsafeBytes { decoder.feed($0) { header, _ in types.append(header.type) } }
             #expect(error == nil && types == [type(of: message).frameType])
         }
-        #expect(hello.versionError?.contains("protocol version 9, and the other one version 1") == true)
+        #expect(hello.versionError?.contains("cluster version 1, and the other one version 9") == true)
     }
 }

@@ -102,8 +102,10 @@ package enum Program {
         case is DirectoryFile.ImportError, is Schemas.LoadError: code = .invalidFile
         case is BillRefusal: code = .billRefused
         case is CodeError: code = .invalidQRCode
+        case BackupError.otherVersion: code = .configuration
+        case let problems as VerifiedBackup.Problems where problems.needsNewerProgram: code = .configuration
         case is BackupError, is VerifiedBackup.Problems: code = .backup
-        case is StoreError: code = .file
+        case let error as StoreError: code = error.needsNewerProgram ? .configuration : .file
         case is SocketError: code = .portInUse
         case is TLSError: code = .certificate
         default:

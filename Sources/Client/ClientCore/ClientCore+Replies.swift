@@ -93,6 +93,7 @@ extension ClientCore {
                 drop(other, now, &out)
             }
         }
+        outputs[connection].version = hello.commonVersion
         connections[connection].phase = .ready
         connections[connection].failures = 0
         connections[connection].turnedAwayAt = nil

@@ -130,7 +130,7 @@ package struct ClientCore {
             guard count > 0 else { continue }
             // The next flush is likely to be as large as this one.
             var bytes = WireWriter(reserving: count + count / 4)
-            swap(&bytes, &outputs[index])
+            swap(&bytes.bytes, &outputs[index].bytes)
             body(connection, bytes.bytes)
         }
         dirty.removeAll(keepingCapacity: true)

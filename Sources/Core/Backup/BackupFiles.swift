@@ -58,7 +58,7 @@ package enum BackupError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The directory has damaged files, and no map that says whose they are.
     case noOwner
     case damaged(String)
-    case otherVersion(String)
+    case otherVersion(VersionError)
     case foreign(String)
     case missing(String, neededBy: String)
     /// The backup lacks the shard's entries just before those in this file.
@@ -83,7 +83,7 @@ package enum BackupError: Error, Hashable, Sendable, CustomStringConvertible {
         case .noMap: "there is no backup here, or its newest file 'map-…' is missing: check the path"
         case .noOwner: "no file 'map-…' can be read: take one from a copy, or back up into an empty directory"
         case .damaged(let file): "\(file) is damaged: take it from a copy. \(refetch)"
-        case .otherVersion(let file): "\(file) was written by another version of the program: use that one"
+        case .otherVersion(let error): "\(error)"
         case .foreign(let file):
             "\(file) belongs to another cluster, founding or history: check the path and --dir. If the other files "
                 + "are yours, move this one away"
@@ -149,8 +149,9 @@ struct Envelope<Head: WireValue> {
 
     static func bytes(_ head: Head, of map: ClusterMap) -> Slab {
         var writer = WireWriter()
+        writer.version = map.activeVersion
         writer.u64(magic)
-        writer.u32(FileFormat.formatVersion)
+        writer.u32(UInt32(map.activeVersion.rawValue))
         writer.u32(0)
         map.topology.cluster.encode(into: &writer)
         writer.u64(map.founding)
@@ -171,8 +172,9 @@ struct Envelope<Head: WireValue> {
         guard slab.count >= end, slab.bytes.loadUnaligned(as: UInt64.self) == Self.magic,
             word(end - 4) == crc32c(UnsafeRawBufferPointer(rebasing: slab.bytes[..<(end - 4)]))
         else { throw .damaged(name) }
-        guard word(8) == FileFormat.formatVersion else { throw .otherVersion(name) }
-        var reader = WireReader(UnsafeRawBufferPointer(rebasing: slab.bytes[16..<end - 4]))
+        let version = FileFormat.version(in: slab.bytes)
+        if let error = version.error(in: name) { throw .otherVersion(error) }
+        var reader = WireReader(UnsafeRawBufferPointer(rebasing: slab.bytes[16..<end - 4]), version: version)
         do throws(WireError) {
             cluster = try ClusterID(decoding: &reader)
             founding = try reader.u64()
@@ -181,6 +183,8 @@ struct Envelope<Head: WireValue> {
             throw .damaged(name)
         }
         if let map, (cluster, founding) != (map.topology.cluster, map.founding) { throw .foreign(name) }
+        // Entries of the required version may arrive before the map that makes it active.
+        if let error = (head as? ClusterMap)?.requiredVersion.error(in: name) { throw .otherVersion(error) }
     }
 }
 
@@ -192,6 +196,7 @@ extension BackupFiles {
 
     /// A restore calls it before any node gets the map of its epoch, so that the epoch is never used twice.
     package func save(_ map: ClusterMap) throws(BackupError) {
+        if let error = map.versionError { throw .otherVersion(error) }
         try write([Envelope.bytes(map, of: map)], as: Name.map(map.number))
     }
 }

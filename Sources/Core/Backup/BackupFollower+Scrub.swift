@@ -29,7 +29,8 @@ extension BackupFollower {
 
         mutating func note(_ problem: BackupError) {
             switch problem {
-            case .foreign(let name), .otherVersion(let name): foreign.append((name, problem))
+            case .foreign(let name): foreign.append((name, problem))
+            case .otherVersion(let error): foreign.append((error.subject, problem))
             case .damaged(let name), .missing(_, neededBy: let name): damaged.insert(name)
             default: break
             }

@@ -50,6 +50,8 @@ struct Store {
             if missing.isEmpty { bases.append((name, base)) } else { partialBases.append((name, base)) }
         }
         readLogs(names)
+        // Without such a file, the others would look damaged.
+        for case .otherVersion(let error) in problems { throw .otherVersion(error) }
     }
 
     private mutating func read<Head>(_ name: String) -> Envelope<Head>? {
@@ -128,6 +130,7 @@ struct Store {
 package struct VerifiedBackup {
     package struct Problems: Error, Hashable, Sendable, CustomStringConvertible {
         package let all: [BackupError]
+        package var needsNewerProgram: Bool { if case .otherVersion = all.first { true } else { false } }
 
         package var description: String {
             let more = all.count > 10 ? ["and \(all.count - 10) more"] : []
@@ -236,6 +239,8 @@ package struct VerifiedBackup {
                 header.firstOrdinal == ordinal ?? header.firstOrdinal
             else { return isSound = false }
             time = header.ledgerTime
+            // The maps since the upgrade may be lost.
+            map.requiredVersion = max(map.requiredVersion, header.version)
             ordinal = header.firstOrdinal + header.recordCount
             shard.records += header.recordCount
         }

@@ -62,6 +62,10 @@ public struct ClusterMap: Hashable, Sendable {
     public var number: UInt64 = 1
     /// The random number of the `cluster init` that founded the cluster. Nodes of two foundings refuse each other.
     public var founding: UInt64
+    /// Every node's program must know this version. Only `cluster upgrade` raises it.
+    public var requiredVersion = ClusterVersion.highest
+    /// The version that leaders write. It follows `requiredVersion` when no node can start an older program any more.
+    public var activeVersion = ClusterVersion.highest
     /// How many changes operators have made. An edit names it, so the second of two operators is refused.
     public var edits: UInt64 = 0
     /// Only the nodes and placements of the topology ever change.
@@ -106,6 +110,9 @@ public struct ClusterMap: Hashable, Sendable {
         fixed.placements = firstPlacements
         return fixed
     }
+
+    /// Why this program must not be a node or the backup of this cluster; `nil` = it may. Clients may be older.
+    public var versionError: VersionError? { requiredVersion.error(in: "the cluster map") }
 
     public var epoch: Epoch { Self.epoch(of: number) }
 

@@ -1,6 +1,6 @@
 /// What ISO 4217 says about a currency. The ledger knows only the number.
 ///
-/// The directory takes only these currencies. So the list is a rule of the ledger: a change needs a new entry schema.
+/// The directory takes only these currencies. So the list is a rule: a change needs a new cluster version.
 public struct CurrencyCode: Hashable, Sendable {
     public let letters: String
     public let number: UInt16

@@ -94,7 +94,7 @@ extension Engine {
             case .peer(let replica): try dispatchPeer(header, body, connection, replica)
             case .outsider:
                 guard header.type == .clusterMap else { return }
-                placement.receive(try ClusterMap.decode(body), on: connection)
+                placement.receive(try ClusterMap.decode(body, version: header.version), on: connection)
                 links.dismiss(connection)
             }
         } catch {
@@ -117,12 +117,13 @@ extension Engine {
     private func dispatchPeer(
         _ header: FrameHeader, _ body: UnsafeRawBufferPointer, _ connection: Connection, _ replica: ReplicaID
     ) throws(WireError) {
-        var reader = WireReader(body)
+        var reader = WireReader(body, version: header.version)
+        func message<V: WireValue>(_: V.Type) throws(WireError) -> V { try V.decode(body, version: header.version) }
         switch header.type {
         case .raft: try replicas.step(&reader, from: replica)
-        case .notice: notices.receive(try NodeNotice.decode(body), from: replica.node, connection)
+        case .notice: notices.receive(try message(NodeNotice.self), from: replica.node, connection)
         case .creditBatch: payments.receive(.batch(try CreditBatch(decoding: body, key: payments.hashKey)))
-        case .creditConfirmation: payments.receive(.confirmation(try CreditConfirmation.decode(body)))
+        case .creditConfirmation: payments.receive(.confirmation(try message(CreditConfirmation.self)))
         case .directoryPull:
             let shard: ShardID = try reader.id()
             let cursor: DirectoryVersion = try reader.id()
@@ -135,18 +136,18 @@ extension Engine {
         case .snapshotChunk:
             let (chunk, bytes) = try SnapshotChunk.decode(&reader)
             copies.snapshotReceiver.receive(chunk, bytes, from: replica, connection.id)
-        case .snapshotReply: copies.receive(try SnapshotReply.decode(body), from: replica)
+        case .snapshotReply: copies.receive(try message(SnapshotReply.self), from: replica)
         case .recordRequest: try payments.duplicateCheck.receiveRequest(&reader, from: replica.node)
-        case .repairRequest: copies.receive(try RepairRequest.decode(body), from: replica.node)
-        case .repairReply: copies.receive(try RepairReply.decode(body), from: replica.node)
+        case .repairRequest: copies.receive(try message(RepairRequest.self), from: replica.node)
+        case .repairReply: copies.receive(try message(RepairReply.self), from: replica.node)
         case .recordReply: try payments.duplicateCheck.receiveReply(&reader, from: replica.node)
         case .runListRequest, .runListReply, .runRequest, .runReply:
             try copies.runCopier.receive(header.type, &reader, from: replica.node)
-        case .clusterMap: placement.receive(try ClusterMap.decode(body), on: connection)
-        case .nodeReport: placement.receive(try NodeReport.decode(body), from: replica)
-        case .removal: placement.receive(try Removal.decode(body), from: replica.node)
-        case .recallRequest: payments.receive(try RecallRequest.decode(body), from: replica.node)
-        case .recallReply: payments.directoryLeader?.receive(try RecallPage.decode(body))
+        case .clusterMap: placement.receive(try message(ClusterMap.self), on: connection)
+        case .nodeReport: placement.receive(try message(NodeReport.self), from: replica)
+        case .removal: placement.receive(try message(Removal.self), from: replica.node)
+        case .recallRequest: payments.receive(try message(RecallRequest.self), from: replica.node)
+        case .recallReply: payments.directoryLeader?.receive(try message(RecallPage.self))
         case .goodbye: connection.saidGoodbye = true
         case .refusal: links.heardRefusal(try Refusal.decode(body), of: replica.node, connection)
         default: links.refuseAndClose(connection, .malformed, "a peer does not send \(header.type)")
@@ -174,7 +175,7 @@ extension Engine {
                     return replicas.refuse(reply, shard: .directory, .overloaded)
                 }
             }
-            let request = try R.decode(body)
+            let request = try R.decode(body, version: header.version)
             let outputBefore = connection.output.byteCount
             if authorise(request, of: connection.authority, reply) { try respond(request) }
             if R.hasLargeReply { connection.largeReplies.bytes += connection.output.byteCount - outputBefore }

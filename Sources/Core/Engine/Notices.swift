@@ -37,7 +37,6 @@ final class Notices: NodePart {
         NodeNotice(
             isDiskFull: replicas.isDiskFull, isUnreached: links.clientReach.isUnreached,
             isUntried: links.clientReach.isUntried(now: now),
-            schema: EntryHeader.schema,
             directoryVersion: replicas.servedDirectory?.version ?? .zero, windows: payments.windows, sentAt: now,
             leads: replicas.groups.all.filter { $0.isLeader }.map {
                 .init(
@@ -68,12 +67,6 @@ final class Notices: NodePart {
 
     func receive(_ notice: NodeNotice, from node: NodeID, _ connection: Connection) {
         guard let peer = links.peer(node) else { return }
-        guard notice.schema == EntryHeader.schema else {
-            return links.refuseAndClose(
-                connection, .unsupportedVersion,
-                "node \(node) writes entries of schema \(notice.schema), and node \(me.node) of schema "
-                    + "\(EntryHeader.schema): use the same version of the program on all nodes")
-        }
         peer.claimants.heard(connection.process, in: context.map.lineage, now: now)
         payments.learn(notice.windows)
         for lead in notice.leads {

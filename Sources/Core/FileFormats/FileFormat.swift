@@ -11,10 +11,6 @@ public enum FileFormat {
     /// The largest number of payloads in a batch. One vectored write can take them together with the slab of headers.
     public static let maximumBatchPayloads = 1_000
     public static let maximumBatchRecords = 8_192
-    /// The version in the headers of all files. It changes with every format in the directory, also with
-    /// `EntryHeader.schema`. Write batches have their own version.
-    public static let formatVersion: UInt32 = 13
-    public static let version: UInt16 = 1
 
     public static let batchMagic: UInt32 = 0x4752_5053  // "SPRG"
     public static let segmentMagic: UInt64 = 0x4745_534E_4150_5553  // "SUPANSEG"
@@ -35,6 +31,11 @@ public enum FileFormat {
     @inlinable
     public static func id<I: Identifier>(_ bytes: UnsafeRawBufferPointer, _ offset: Int) -> I {
         I(rawValue: load(bytes, offset, I.RawValue.self))
+    }
+
+    /// The version in a file's header. In every version it follows the magic number.
+    package static func version(in header: UnsafeRawBufferPointer) -> ClusterVersion {
+        ClusterVersion(field: load(header, 8, UInt32.self))
     }
 
     /// Whether the last 4 bytes are the checksum of the bytes before them.

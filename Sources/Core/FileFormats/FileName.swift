@@ -52,12 +52,13 @@ package enum FileName: Hashable, Sendable, CustomStringConvertible {
 
     private static func stem(_ run: RunName) -> String {
         "\(run.kind == .ids ? "ids" : "refunds")-\(padded(UInt64(run.shard.rawValue), 5))-"
-            + "\(padded(run.from.rawValue, 15))-\(padded(run.to.rawValue, 15))-\(padded(run.digest, 20))"
+            + "\(padded(run.from.rawValue, 15))-\(padded(run.to.rawValue, 15))-\(run.version)-"
+            + padded(run.digest, 20)
     }
 
     /// Reads a name in the form of `description`. Returns `nil` for any other name.
     package init?(_ text: String) {
-        // A name has at most four numbers. Of all names with these numbers, look for the one that has this text.
+        // A name has at most five numbers. Of all names with these numbers, look for the one that has this text.
         let numbers: [UInt64] = text.split { $0 == "-" || $0 == "." }.compactMap { UInt64($0) } + [0, 0]
         let shard = ShardID(UInt16(truncatingIfNeeded: numbers[0]))
         let index = LogIndex(numbers[1])
@@ -66,9 +67,10 @@ package enum FileName: Hashable, Sendable, CustomStringConvertible {
             .checkpoint(shard, index),
             .checkpointTemporary(shard), .snapshotIncoming(shard, index),
         ]
-        if numbers.count == 6, numbers[1] < numbers[2], numbers[2] <= Ordinal.count {
+        if numbers.count == 7, numbers[1] < numbers[2], numbers[2] <= Ordinal.count {
             let kind: RunKind = text.hasPrefix("ids") ? .ids : .refunds
-            let run = RunName(kind, shard, Ordinal(numbers[1])..<Ordinal(numbers[2]), digest: numbers[3])
+            let ordinals = Ordinal(numbers[1])..<Ordinal(numbers[2])
+            let run = RunName(kind, shard, ordinals, digest: numbers[4], version: ClusterVersion(field: numbers[3]))
             names = [.run(run), .runTemporary(run)]
         }
         guard let found = names.first(where: { $0.description == text }) else { return nil }

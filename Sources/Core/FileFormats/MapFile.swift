@@ -19,10 +19,11 @@ package struct MapFile: Hashable, Sendable {
 
     package var encoded: [UInt8] {
         var body = WireWriter()
+        body.version = map.activeVersion
         map.encode(into: &body)
         var writer = WireWriter()
         writer.u64(Self.magic)
-        writer.u32(FileFormat.formatVersion)
+        writer.u32(UInt32(map.activeVersion.rawValue))
         writer.u32(isPrepared ? 1 : 0)
         writer.u32(UInt32(body.count))
         writer.bytes += body.bytes
@@ -31,22 +32,32 @@ package struct MapFile: Hashable, Sendable {
         return writer.bytes + writer.bytes
     }
 
-    /// Reads the first undamaged half. `nil` if there is none, or it has another format version.
+    /// Reads the first undamaged half. `nil` if there is none, or its version is unknown.
     package init?(_ bytes: UnsafeRawBufferPointer) {
-        let half = bytes.count / 2
-        guard let file = Self.read(FileFormat.slice(bytes, 0, half)) ?? Self.read(FileFormat.slice(bytes, half, half))
+        guard let (version, flag, body) = Self.intactHalf(of: bytes), version.isKnown,
+            let map = try? ClusterMap.decode(body, version: version)
         else { return nil }
-        self = file
+        self.init(map, isPrepared: flag == 1)
     }
 
-    private static func read(_ bytes: UnsafeRawBufferPointer) -> MapFile? {
-        var reader = WireReader(bytes)
-        guard (try? reader.u64()) == magic, (try? reader.u32()) == FileFormat.formatVersion,
-            let flag = try? reader.u32(), let length = try? reader.u32(), let body = try? reader.raw(Int(length)),
-            (try? reader.u32()) == crc32c(FileFormat.slice(bytes, 0, 20 + body.count)),
-            let map = try? ClusterMap.decode(body)
-        else { return nil }
-        return MapFile(map, isPrepared: flag == 1)
+    /// The version that a node must know to use this file; `nil` if the file is damaged.
+    package static func neededVersion(_ bytes: UnsafeRawBufferPointer) -> ClusterVersion? {
+        MapFile(bytes)?.map.requiredVersion ?? intactHalf(of: bytes)?.version
+    }
+
+    private static func intactHalf(
+        of bytes: UnsafeRawBufferPointer
+    ) -> (version: ClusterVersion, flag: UInt32, body: UnsafeRawBufferPointer)? {
+        let size = bytes.count / 2
+        for half in [FileFormat.slice(bytes, 0, size), FileFormat.slice(bytes, size, size)] {
+            var reader = WireReader(half)
+            guard (try? reader.u64()) == magic, let version = try? reader.u32(), let flag = try? reader.u32(),
+                let length = try? reader.u32(), let body = try? reader.raw(Int(length)),
+                (try? reader.u32()) == crc32c(FileFormat.slice(half, 0, 20 + body.count))
+            else { continue }
+            return (ClusterVersion(field: version), flag, body)
+        }
+        return nil
     }
 }
 

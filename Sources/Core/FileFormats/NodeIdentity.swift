@@ -13,7 +13,7 @@ public struct NodeIdentity: Hashable, Sendable {
     }
 
     /// The bytes of the identity file (`FileName.identity`) for a directory that no node has used yet.
-    package var encoded: [UInt8] { identityFile(generation: 0) }
+    package var encoded: [UInt8] { identityFile(generation: 0, version: .first) }
 
     /// Reads an identity file. Returns `nil` if both copies in the file are damaged.
     package init?(_ bytes: [UInt8]) {
@@ -21,10 +21,11 @@ public struct NodeIdentity: Hashable, Sendable {
         self = file.owner
     }
 
-    /// The bytes of the identity file: two copies of the same block, with the last generation.
-    package func identityFile(generation: UInt64) -> [UInt8] {
-        let block = FileHeader(magic: FileFormat.identityMagic, owner: self, number: generation).encoded()
-        return block + block
+    /// The bytes of the identity file: two copies of the same block, with the last generation. A program that does not
+    /// know `version` does not start on the directory.
+    package func identityFile(generation: UInt64, version: ClusterVersion) -> [UInt8] {
+        let header = FileHeader(magic: FileFormat.identityMagic, version: version, owner: self, number: generation)
+        return header.encoded() + header.encoded()
     }
 
     @inlinable
@@ -46,15 +47,16 @@ package struct FileHeader {
 
     /// `FileFormat.segmentMagic` or `FileFormat.identityMagic`.
     package var magic: UInt64
-    package var version = FileFormat.formatVersion
+    package var version: ClusterVersion
     package var owner: NodeIdentity
     /// The number of the segment, or the last generation.
     package var number: UInt64
     /// The size of the segment in bytes. 0 in the identity file.
     package var size: Int
 
-    package init(magic: UInt64, owner: NodeIdentity, number: UInt64, size: Int = 0) {
+    package init(magic: UInt64, version: ClusterVersion, owner: NodeIdentity, number: UInt64, size: Int = 0) {
         self.magic = magic
+        self.version = version
         self.owner = owner
         self.number = number
         self.size = size
@@ -63,7 +65,7 @@ package struct FileHeader {
     package func encoded() -> [UInt8] {
         var writer = WireWriter(reserving: Self.bytes)
         writer.u64(magic)
-        writer.u32(version)
+        writer.u32(UInt32(version.rawValue))
         writer.u32(magic == FileFormat.segmentMagic ? UInt32(FileFormat.alignment) : 0)
         owner.encode(into: &writer)
         writer.u64(number)
@@ -82,7 +84,7 @@ extension FileHeader {
             FileFormat.isIntact(FileFormat.slice(bytes, 0, 64))
         else { return nil }
         self.magic = magic
-        version = FileFormat.load(bytes, 8)
+        version = FileFormat.version(in: bytes)
         owner = NodeIdentity(bytes, 16)
         number = FileFormat.load(bytes, 40)
         size = Int(truncatingIfNeeded: FileFormat.load(bytes, 48, UInt64.self))

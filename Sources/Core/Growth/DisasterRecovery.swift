@@ -56,6 +56,8 @@ package struct DisasterRecovery: Sendable {
         case noPlace(ShardID, [NodeID])
         /// The node belongs to another founding than the others, or than the backup.
         case otherFounding(NodeID)
+        /// The program of this node does not know the version of the data. Without a node, it is this program.
+        case oldProgram(NodeID?, ClusterVersion)
         /// The epochs, or the room for losses in the map, are used up.
         case exhausted
         /// Another recovery has begun, a chosen replica was damaged meanwhile, or a node that was offered an
@@ -295,8 +297,21 @@ package struct DisasterRecovery: Sendable {
         (map.forks + survivors.filter { $0.map?.epoch == map.epoch }.flatMap(\.forks)).filter { $0.shard == shard }
     }
 
+    /// The version of the next epoch: the highest that a survivor or the backup requires.
+    private func nextVersion() throws(Refusal) -> ClusterVersion {
+        let version = (replies.map(\.map) + [backup?.map]).compactMap { $0?.requiredVersion }.reduce(.lowestSpoken, max)
+        guard version.isKnown else { throw .oldProgram(nil, version) }
+        if let old = replies.first(where: { $0.highestVersion < version }) {
+            throw .oldProgram(old.replica.node, version)
+        }
+        return version
+    }
+
     private func makePlan(for lost: [ShardID], in epoch: Epoch, after old: ClusterMap) throws(Refusal) -> Plan {
         var map = old
+        map.requiredVersion = try nextVersion()
+        // A lost leader may have written this version already. Its credits must not wait for the reports of lost nodes.
+        map.activeVersion = map.requiredVersion
         var sources: [Source] = []
         var down: [Refusal] = []
         for shard in lost {

@@ -42,7 +42,9 @@ package struct Founding: Sendable {
                 "the cluster exists: node \(started.node) has data. A node on an empty disk joins it by itself")
         }
         // The nodes are prepared in order. So of two operators at once, the second takes the number of the first.
-        let map = ClusterMap(topology, founding: replies.first { $0.founding != 0 }?.founding ?? number)
+        var map = ClusterMap(topology, founding: replies.first { $0.founding != 0 }?.founding ?? number)
+        map.requiredVersion = replies.map(\.highestVersion).reduce(.highest, min)
+        map.activeVersion = map.requiredVersion
         if let other = replies.first(where: { $0.founding != 0 && $0.founding != map.founding }) {
             return .refused("node \(other.node) belongs to another founding: empty its data directory")
         }

@@ -70,6 +70,7 @@ extension Census {
     /// - Throws: if the edit is wrong, or a decommission could not finish.
     package func checked(_ edit: MapEdit) throws(MapEditError) -> ClusterMap {
         let next = try map.applying(edit)
+        if next.requiredVersion > map.requiredVersion { try checkPrograms(know: next.requiredVersion) }
         guard case .decommission(let nodes) = edit else { return next }
         var census = self
         census.map.wantsRebalance = false
@@ -81,6 +82,24 @@ extension Census {
         else { return next }
         let reason = preview.blockers.first { $0.contains("node \(kept):") } ?? preview.blockers.first
         throw MapEditError(reason ?? "node \(kept) cannot give away its replicas")
+    }
+
+    /// The nodes of the map that do not report that they have it on their disks.
+    package var nodesWithoutMap: [NodeID] {
+        map.topology.nodes.map(\.id).filter { report(of: $0)?.mapNumber != map.number }
+    }
+
+    private func checkPrograms(know version: ClusterVersion) throws(MapEditError) {
+        let reasons = map.topology.nodes.map(\.id).compactMap { node -> String? in
+            guard let highest = report(of: node)?.highestVersion else {
+                return "node \(node) does not report: start it, or decommission it"
+            }
+            if report(of: node)?.freeDiskBytes == 0 { return "the disk of node \(node) is full: make room" }
+            guard highest < version else { return nil }
+            return "node \(node) knows only version \(highest): restart it with the new program"
+        }
+        guard !reasons.isEmpty else { return }
+        throw MapEditError("not all nodes are ready for version \(version): " + reasons.joined(separator: "; "))
     }
 
     /// The same as `checked`, and what follows from the edit.
@@ -120,6 +139,7 @@ extension ClusterMap {
                 throw MapEditError("a node counts as dead after 1 second to 30 days, not after \(seconds) seconds")
             }
             next.deadAfterSeconds = seconds
+        case .upgrade(let version): next.requiredVersion = max(requiredVersion, version)
         case .readdress(let nodes):
             next.topology.nodes.removeAll { old in nodes.contains { $0.id == old.id } }
             for node in nodes { try next.add(known(node.id).moved(to: node)) }

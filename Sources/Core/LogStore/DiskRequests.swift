@@ -9,6 +9,7 @@ struct DiskRequests {
         case ignore
         case recovery
         case identityNamed
+        case versionSaved(ClusterVersion)
         /// The sync of the segment that log replay read.
         case recoveredSynced
         /// A write or another step of the log itself. If it fails, the log stops.

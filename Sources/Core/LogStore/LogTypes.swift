@@ -170,7 +170,7 @@ package enum RecoveryError: Error, Hashable, Sendable, CustomStringConvertible {
     case foreignCluster(found: ClusterID, configured: ClusterID, file: FileName)
     case otherNode(found: NodeID, configured: NodeID, file: FileName)
     case otherIncarnation(found: Incarnation, configured: Incarnation, file: FileName)
-    case unsupportedVersion(UInt32, file: FileName)
+    case otherVersion(VersionError)
     case segmentsMissing(Incarnation)
     case disk(DiskError, doing: String)
 
@@ -179,6 +179,11 @@ package enum RecoveryError: Error, Hashable, Sendable, CustomStringConvertible {
     package var mayPass: Bool {
         guard case .disk(let error, _) = self else { return false }
         return error.code == DiskError.noSpaceCode || error.code == DiskError.unreadableCode
+    }
+
+    /// Refuses an intact file whose version this program does not know.
+    package static func check(_ version: ClusterVersion?, of file: FileName) throws(RecoveryError) {
+        if let error = version?.error(in: "the file '\(file)'") { throw .otherVersion(error) }
     }
 
     private static let anew =
@@ -195,9 +200,7 @@ package enum RecoveryError: Error, Hashable, Sendable, CustomStringConvertible {
         case .otherIncarnation(let found, let configured, let file):
             "\(file) was written by incarnation \(found) of this node, and the node is incarnation \(configured) now: "
                 + Self.anew
-        case .unsupportedVersion(let version, let file):
-            "\(file) has format version \(version), this program reads \(FileFormat.formatVersion): "
-                + "start the node with the program version that wrote it"
+        case .otherVersion(let error): "\(error)"
         case .segmentsMissing(let incarnation):
             "the log of incarnation \(incarnation) was here, its segments are gone: bring the files back, or "
                 + Self.anew

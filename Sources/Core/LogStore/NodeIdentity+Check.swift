@@ -4,7 +4,7 @@ import SuanpanFileFormats
 extension NodeIdentity {
     /// The replica that an identity file names; `nil` if both copies in the file are damaged.
     ///
-    /// - Throws: if the file is of another cluster, node or format version.
+    /// - Throws: if the file is of another cluster or node, or of an unknown version.
     package static func replica(
         in bytes: UnsafeRawBufferPointer, cluster: ClusterID, node: NodeID
     ) throws(RecoveryError) -> ReplicaID? {
@@ -14,10 +14,10 @@ extension NodeIdentity {
         return replica
     }
 
-    /// Refuses a file of another cluster, node, incarnation or format version.
+    /// Refuses a file of another cluster, node or incarnation, or of an unknown version.
     func check(_ header: FileHeader, of file: FileName) throws(RecoveryError) {
         let found = header.owner
-        if header.version != FileFormat.formatVersion { throw .unsupportedVersion(header.version, file: file) }
+        try RecoveryError.check(header.version, of: file)
         if found.cluster != cluster { throw .foreignCluster(found: found.cluster, configured: cluster, file: file) }
         if found.replica.node != replica.node {
             throw .otherNode(found: found.replica.node, configured: replica.node, file: file)

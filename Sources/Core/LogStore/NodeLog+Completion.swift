@@ -19,6 +19,7 @@ extension NodeLog {
         case .ignore: break
         case .recovery: recoveryStep(result, &events)
         case .identityNamed: if succeeded(result, &events) { identityNamed() }
+        case .versionSaved(let version): if succeeded(result, &events) { durableVersion = version }
         case .recoveredSynced: if succeeded(result, &events) { startGeneration() }
         case .logWrite: _ = succeeded(result, &events)
         case .batchSynced: if succeeded(result, &events) { batchSynced(&events) }

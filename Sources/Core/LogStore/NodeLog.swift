@@ -66,6 +66,11 @@ package struct NodeLog {
     var reads = ReadsInFlight()
     var checked = CheckedEntries()
     var snapshot: IncomingSnapshot?
+    /// The version of the segments that are prepared from now on.
+    package var activeVersion = ClusterVersion.first
+    /// The version that `identity` gets, and the one that it is known to have on disk.
+    var requiredVersion = ClusterVersion.first
+    var durableVersion = ClusterVersion.first
 
     /// Makes a log that has not used the disk yet. Call `recover` next.
     /// - Parameter shards: the shards that may ever have a replica on this node.

@@ -19,8 +19,8 @@ extension ClientMessage {
     }
 }
 
-/// The first frame from each side of a connection. Other frames are accepted only after this frame. Up to the name, its
-/// layout is the same in all versions.
+/// The first frame from each side of a connection. Other frames are accepted only after this frame. It is sent before
+/// the version is agreed, so it has the layout of the sender's lowest version. Up to the name, that never changes.
 public struct Hello: ClientMessage, Hashable {
     public static let frameType = FrameType.hello
 
@@ -35,9 +35,9 @@ public struct Hello: ClientMessage, Hashable {
         case newcomer = 3
     }
 
-    /// The protocol versions that the sender supports. Both sides use the highest one that both support.
-    public var minimumVersion = UInt16(FrameHeader.version)
-    public var maximumVersion = UInt16(FrameHeader.version)
+    /// The cluster versions that the sender supports. Both sides use the highest one that both support.
+    public var minimumVersion = UInt16(ClusterVersion.lowestSpoken.rawValue)
+    public var maximumVersion = UInt16(ClusterVersion.highest.rawValue)
     public var cluster: ClusterID
     public var side: Side
     /// The replica identity of the sending node; `nil` for a client, and for a newcomer on an empty disk.
@@ -50,6 +50,8 @@ public struct Hello: ClientMessage, Hashable {
     public var lineage = Lineage()
     /// A random number of the sender's process. Only peers get it.
     public var process: UInt64 = 0
+    /// The version that the sender's map requires. Only peers get it.
+    public var requiredVersion = ClusterVersion.first
     /// The digest of what is fixed in the sender's map. A node must send it to a peer. A client that has a topology
     /// file should send it.
     public var digest: TopologyDigest?
@@ -66,16 +68,19 @@ public struct Hello: ClientMessage, Hashable {
         self.name = name
     }
 
-    /// Why this build cannot talk to the sender; `nil` if the sender supports the protocol version of this build.
+    /// The version of all later frames, unless there is a `versionError`.
+    public var commonVersion: ClusterVersion { min(ClusterVersion(field: maximumVersion), .highest) }
+
+    /// Why this program cannot talk to the sender; `nil` if they have a version in common.
     public var versionError: String? {
-        let ours = UInt16(FrameHeader.version)
-        return minimumVersion <= ours && ours <= maximumVersion ? nil : Self.difference(maximumVersion)
+        let lowest = max(ClusterVersion(field: minimumVersion), .lowestSpoken)
+        return commonVersion >= lowest ? nil : Self.difference(maximumVersion)
     }
 
     /// A text that both sides can read.
     static func difference(_ version: UInt16) -> String {
-        "one side speaks protocol version \(FrameHeader.version), and the other one version \(version): "
-            + "use the same version of the program on both sides"
+        "one side speaks cluster version \(ClusterVersion.highest), and the other one version \(version): "
+            + "upgrade the older program"
     }
 
     public static let blank = Hello(cluster: .blank, side: .client, name: "")
@@ -101,7 +106,10 @@ public struct Hello: ClientMessage, Hashable {
         guard !coder.isReading || versionError == nil else { return }
         try coder.field(&mapNumber)
         if ClusterMap.epoch(of: mapNumber) > .zero { try coder.field(&lineage) }
-        if side == .peer { try coder.field(&process) }
+        if side == .peer {
+            try coder.field(&process)
+            try coder.field(&requiredVersion)
+        }
         if var digest { try coder.field(&digest) }
     }
 

@@ -9,6 +9,9 @@ extension ClusterMap: WireStruct {
         try coder.field(&number)
         try coder.check(number > 0 && number >> 53 == 0, "map number", number)
         try coder.field(&founding)
+        try coder.field(&requiredVersion)
+        try coder.field(&activeVersion)
+        try coder.check(.first <= activeVersion && activeVersion <= requiredVersion, "version", activeVersion.rawValue)
         try coder.field(&edits)
         try coder.field(&deadAfterSeconds)
         try coder.check(Self.deadAfterRange.contains(deadAfterSeconds), "dead after", deadAfterSeconds)
@@ -153,6 +156,8 @@ public struct FoundReply: ClientMessage, Hashable {
     public var state: State
     /// The founding number of the node's map; 0 = it has none.
     public var founding: UInt64
+    /// The newest version that the node's program knows.
+    public var highestVersion = ClusterVersion.highest
 
     public init(node: NodeID, state: State, founding: UInt64) {
         self.node = node
@@ -165,6 +170,7 @@ public struct FoundReply: ClientMessage, Hashable {
     public mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
         try coder.field(&node)
         try coder.field(&state, "founding state")
+        try coder.field(&highestVersion)
         try coder.field(&founding)
     }
 }
@@ -182,6 +188,8 @@ public enum MapEdit: Hashable, Sendable {
     case deadAfter(seconds: UInt32)
     /// Gives nodes other addresses or ports, all at once, so that two may swap theirs. Sites and machines stay.
     case readdress([TopologyNode])
+    /// Raises the required version for good, if all nodes know it.
+    case upgrade(ClusterVersion)
 }
 
 /// A tag, then the values of the case.
@@ -200,6 +208,9 @@ extension MapEdit: WireValue {
         case .deadAfter(let seconds):
             writer.u8(7)
             writer.u32(seconds)
+        case .upgrade(let version):
+            writer.u8(9)
+            writer.id(version)
         case .readdress(let nodes):
             writer.u8(8)
             writer.u16(UInt16(nodes.count))
@@ -220,6 +231,7 @@ extension MapEdit: WireValue {
             self = tag == 3 ? .decommission(nodes) : .keep(nodes)
         case 5, 6: self = .rebalance(tag == 5)
         case 7: self = .deadAfter(seconds: try reader.u32())
+        case 9: self = .upgrade(try reader.id())
         default: throw .invalid(field: "map edit", value: UInt64(tag))
         }
     }
@@ -336,6 +348,8 @@ public struct NodeReport: WireStruct, Hashable {
     public var replica: ReplicaID
     /// The number of the map that the node uses.
     public var mapNumber: UInt64
+    /// The newest version that the node's program knows.
+    public var highestVersion = ClusterVersion.highest
     /// The free space on the node's disk; `.max` = not known.
     public var freeDiskBytes = UInt64.max
     public var freeMemoryBytes = UInt64.max
@@ -355,6 +369,7 @@ public struct NodeReport: WireStruct, Hashable {
     public mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
         try coder.field(&replica)
         try coder.field(&mapNumber)
+        try coder.field(&highestVersion)
         try coder.field(&freeDiskBytes)
         try coder.field(&freeMemoryBytes)
         try coder.list(&replicas, countAs: UInt16.self, "replica reports", atMost: Limits.maximumShards + 1)

@@ -175,6 +175,8 @@ public struct RecoveryReply: ClientMessage, Hashable {
     public var replicas: [Replica]
     /// The forks that the node knows of. The map may not have them yet.
     public var forks: [ClusterMap.Fork] = []
+    /// The newest version that the node's program knows.
+    public var highestVersion = ClusterVersion.highest
 
     public init(_ replica: ReplicaID, map: ClusterMap? = nil, replicas: [Replica] = []) {
         self.replica = replica
@@ -194,5 +196,6 @@ public struct RecoveryReply: ClientMessage, Hashable {
         map = maps.first
         try coder.list(&replicas, countAs: UInt16.self, "replicas", atMost: Limits.maximumShards + 1)
         try coder.list(&forks, countAs: UInt16.self, "forks", atMost: Int(UInt16.max))
+        try coder.field(&highestVersion)
     }
 }

@@ -5,7 +5,7 @@ import SuanpanClearingModel
 struct RecordsFrameHead: BitwiseCopyable {
     var length: UInt32
     var type: UInt8
-    var version = FrameHeader.version
+    var version: UInt8
     var reserved: UInt16 = 0
     var request: UInt64
     var shard: UInt16
@@ -24,7 +24,8 @@ struct RecordsFrameHead: BitwiseCopyable {
         precondition(count >= 1 && count <= Limits.maximumRecords, "a request carries 1 to 8,192 records")
         let head = RecordsFrameHead(
             length: UInt32(MemoryLayout<RecordsFrameHead>.size + records.count), type: type.rawValue,
-            request: request, shard: shard.rawValue, delay: delay, count: UInt32(count))
+            version: writer.version.rawValue, request: request, shard: shard.rawValue, delay: delay,
+            count: UInt32(count))
         withUnsafeBytes(of: head) { writer.raw($0) }
         writer.raw(records)
     }

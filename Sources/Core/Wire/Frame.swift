@@ -3,7 +3,7 @@ import SuanpanClearingModel
 /// The type of a frame. The raw values are part of the protocol and never change.
 public enum FrameType: UInt8, Sendable, CaseIterable {
     // On every connection
-    /// The first frame from each side, with protocol versions and cluster, and a node's replica identity.
+    /// The first frame from each side, with its versions and cluster, and a node's replica identity.
     case hello = 1
     /// The sender closes the connection gracefully.
     case goodbye = 2
@@ -72,20 +72,21 @@ public enum FrameType: UInt8, Sendable, CaseIterable {
     case recallReply = 86
 }
 
-/// The first 16 bytes of every frame: length of the whole frame (32), type (8), protocol version (8), zero (16),
+/// The first 16 bytes of every frame: length of the whole frame (32), type (8), cluster version (8), zero (16),
 /// request id (64). A reply has the request id of its request.
 public struct FrameHeader: Hashable, Sendable {
     public static let size = 16
-    public static let version: UInt8 = 9
 
     public var length: Int
     public var type: FrameType
     public var request: UInt64
+    public var version: ClusterVersion
 
-    public init(length: Int, type: FrameType, request: UInt64) {
+    public init(length: Int, type: FrameType, request: UInt64, version: ClusterVersion = .lowestSpoken) {
         self.length = length
         self.type = type
         self.request = request
+        self.version = version
     }
 }
 
@@ -123,18 +124,18 @@ extension FrameHeader {
         precondition(bytes.count >= size)
         let length = Int(UInt32(littleEndian: bytes.loadUnaligned(fromByteOffset: 0, as: UInt32.self)))
         let type = bytes[4]
-        let version = bytes[5]
+        let version = ClusterVersion(bytes[5])
         let reserved = UInt16(littleEndian: bytes.loadUnaligned(fromByteOffset: 6, as: UInt16.self))
         let request = UInt64(littleEndian: bytes.loadUnaligned(fromByteOffset: 8, as: UInt64.self))
         // Hello and refusal have the same layout in every version. So two sides can always say why they disconnect.
-        guard version == Self.version || type == FrameType.hello.rawValue || type == FrameType.refusal.rawValue else {
-            return .failure(.unsupportedVersion(version))
+        guard version.isKnown || type == FrameType.hello.rawValue || type == FrameType.refusal.rawValue else {
+            return .failure(.unsupportedVersion(version.rawValue))
         }
         guard length >= size else { return .failure(.tooShort(length)) }
         guard length <= Limits.maximumFrameBytes else { return .failure(.tooLong(length)) }
         guard reserved == 0 else { return .failure(.reservedNotZero(reserved)) }
         guard let type = FrameType(rawValue: type) else { return .failure(.unknownType(type)) }
-        return .success(FrameHeader(length: length, type: type, request: request))
+        return .success(FrameHeader(length: length, type: type, request: request, version: version))
     }
 }
 
@@ -153,7 +154,7 @@ extension WireWriter {
     public mutating func frameHeader(length: Int, type: FrameType, request: UInt64) {
         u32(UInt32(length))
         u8(type.rawValue)
-        u8(FrameHeader.version)
+        id(version)
         u16(0)
         u64(request)
     }

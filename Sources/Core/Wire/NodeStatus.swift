@@ -36,6 +36,8 @@ public struct NodeStatus: Codable, Hashable, Sendable {
         public var missingRunRecords: UInt64?
         /// The ledger's running hash after `applied`, in hexadecimal digits. `nil` = it has none.
         public var runningHash: String?
+        /// The version of the last entry that this replica has applied.
+        public var clusterVersion: ClusterVersion?
 
         public var isLeader: Bool { role == "leader" }
 
@@ -211,6 +213,19 @@ public struct NodeStatus: Codable, Hashable, Sendable {
         public init() {}
     }
 
+    /// The newest cluster version that the node's program knows, and the two versions of its map.
+    public struct Versions: Codable, Hashable, Sendable {
+        public var highest: ClusterVersion
+        public var required: ClusterVersion
+        public var active: ClusterVersion
+
+        public init(highest: ClusterVersion, required: ClusterVersion, active: ClusterVersion) {
+            self.highest = highest
+            self.required = required
+            self.active = active
+        }
+    }
+
     /// A node that shows that the cluster is split.
     public struct Split: Codable, Hashable, Sendable {
         public enum Kind: String, Codable, CaseIterable, Sendable {
@@ -241,6 +256,7 @@ public struct NodeStatus: Codable, Hashable, Sendable {
     public var ready = false
     /// The number of the map that the node uses; `nil` = not known.
     public var mapNumber: UInt64?
+    public var versions: Versions?
     /// The epoch of that map, and the last incarnation that it has for each node; `nil` = not known.
     public var lineage: Lineage?
     public var incarnations: [Int: Incarnation]?

@@ -1,3 +1,5 @@
+import SuanpanClearingModel
+
 /// Bytes that wait to be sent on one connection. Small frames are copied into one buffer. Large slabs are not copied.
 public struct OutputQueue {
     public enum Part: Sendable {
@@ -20,6 +22,12 @@ public struct OutputQueue {
     private static let smallSlab = 1_024
 
     public init() {}
+
+    /// The version of the frames that are written from now on.
+    public var version: ClusterVersion {
+        get { open.version }
+        set { open.version = newValue }
+    }
 
     public var byteCount: Int { closedBytes + open.count }
     public var isEmpty: Bool { byteCount == 0 }
@@ -55,6 +63,6 @@ public struct OutputQueue {
         closed.append(.bytes(open.bytes))
         closedBytes += open.count
         firstBytes = min(max(open.count + open.count / 4, firstBytes / 2, 480), 64 << 10)
-        open = WireWriter()
+        open.bytes = []
     }
 }

@@ -25,8 +25,13 @@ public enum WireError: Error, Hashable, Sendable, CustomStringConvertible {
 public struct WireReader {
     @usableFromInline let bytes: UnsafeRawBufferPointer
     public private(set) var offset = 0
+    /// The version of the frame that it reads.
+    public let version: ClusterVersion
 
-    public init(_ bytes: UnsafeRawBufferPointer) { self.bytes = bytes }
+    public init(_ bytes: UnsafeRawBufferPointer, version: ClusterVersion = .lowestSpoken) {
+        self.bytes = bytes
+        self.version = version
+    }
 
     @inlinable public var left: Int { bytes.count - offset }
 

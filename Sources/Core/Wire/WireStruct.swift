@@ -11,7 +11,13 @@ extension WireValue {
     /// Reads a value that fills `bytes`. Bytes after it are an error.
     @inlinable
     public static func decode(_ bytes: UnsafeRawBufferPointer) throws(WireError) -> Self {
-        var reader = WireReader(bytes)
+        try decode(bytes, version: .lowestSpoken)
+    }
+
+    /// The same, for the body of a frame whose layout may depend on its version.
+    @inlinable
+    public static func decode(_ bytes: UnsafeRawBufferPointer, version: ClusterVersion) throws(WireError) -> Self {
+        var reader = WireReader(bytes, version: version)
         let value = try Self(decoding: &reader)
         try reader.expectEnd()
         return value
@@ -56,6 +62,8 @@ extension WireStruct {
 /// throws.
 public protocol FieldCoder {
     var isReading: Bool { get }
+    /// The version of the frame. A field that a later version has added is passed only from that version on.
+    var version: ClusterVersion { get }
     mutating func field<T: FixedWidthInteger & BitwiseCopyable>(_ value: inout T) throws(WireError)
     mutating func field<V: WireValue>(_ value: inout V) throws(WireError)
     /// `count` values. The format has their number elsewhere.

@@ -1,6 +1,10 @@
+import SuanpanClearingModel
+
 /// Appends values to an array of bytes, little endian. `WireReader` reads them back.
 public struct WireWriter: ByteSink {
     public var bytes: [UInt8] = []
+    /// The version of the frames that it writes.
+    public var version = ClusterVersion.lowestSpoken
 
     public init(reserving capacity: Int = 0) { bytes.reserveCapacity(capacity) }
 

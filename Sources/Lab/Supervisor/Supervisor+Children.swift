@@ -42,6 +42,7 @@ extension Supervisor {
         do {
             // The console's log has its access token.
             try FileStore.makeDirectory(workspace.logDirectory, mode: 0o700)
+            let executable = try programPath(of: child)
             let path = child.log(in: workspace)
             let log = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o644)
             guard log >= 0 else { throw Failure.file(path: path, action: "open", code: errno) }
@@ -50,7 +51,7 @@ extension Supervisor {
             // Ctrl-C must reach only the supervisor.
             if program.hasOwnSession { options.createSession = true } else { options.processGroupID = 0 }
             let result = try await Subprocess.run(
-                .path(FilePath(program.path)), arguments: Arguments(child.arguments(in: workspace)),
+                .path(FilePath(executable)), arguments: Arguments(child.arguments(in: workspace)),
                 environment: .inherit.updating([.init(stringLiteral: Self.variable): "\(getpid())"]),
                 platformOptions: options, input: .none, output: .sequence,
                 error: .fileDescriptor(FileDescriptor(rawValue: log), closeAfterSpawningProcess: true)
@@ -74,6 +75,14 @@ extension Supervisor {
             start.finish(
                 throwing: error as? Failure ?? Failure(.processFailed, "\(child.title) cannot be started: \(error)"))
         }
+    }
+
+    /// If an installed program was deleted, the supervisor's own is a safe substitute: it refuses data that are newer.
+    private nonisolated func programPath(of child: Child) throws(Failure) -> String {
+        guard let installed = try workspace.program(of: child) else { return program.path }
+        if FileStore.exists(installed) { return installed }
+        progress("\(child.title): \(installed) is gone, so it runs \(program.path)")
+        return program.path
     }
 
     private func begin(_ status: ChildStatus) throws {

@@ -31,6 +31,7 @@ extension Supervisor {
         let status = try await workspace.survey()
         var new = try ActiveFault(fault, in: status, children: now.children.map(\.name))
         try check(new, status, acceptsLoss: acceptsLoss)
+        new.program = try await workspace.checked(program: new.program)
         newestFault += 1
         let number = newestFault
         new.number = number
@@ -77,7 +78,7 @@ extension Supervisor {
         case .pause, .powerOff: try await pause(fault.holds)
         case .restart:
             faultTasks[fault.number] = Task {
-                await report { _ = try await restart(nodes, overridesFaults: false) { _ in } }
+                await report { _ = try await restart(nodes, program: fault.program, overridesFaults: false) { _ in } }
                 now.faults.removeAll { $0.number == fault.number }
                 faultTasks[fault.number] = nil
             }

@@ -51,7 +51,8 @@ extension Supervisor {
         case .down(let onlyIfIdle): return try await down(onlyIfIdle: onlyIfIdle)
         case .start(let child): return try await start(child)
         case .stop(let name): try await change { await $0.kill([name]) }
-        case .restart(let nodes): return try await restart(nodes, overridesFaults: true, progress: progress)
+        case .restart(let nodes, let program):
+            return try await restart(nodes, program: program, overridesFaults: true, progress: progress)
         case .unpause(let nodes): return try await change { $0.unpause(nodes, progress: progress) }
         case .wipe(let node): try await wipe(node, progress: progress)
         case .retire(let node): try await retire(node)

@@ -2,6 +2,7 @@ import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanCommandSupport
+import SuanpanText
 import SuanpanWire
 import SuanpanWorkspace
 
@@ -22,7 +23,7 @@ extension Supervisor {
     /// - Parameter overridesFaults: otherwise nodes that a fault stops are left alone.
     /// - Returns: the nodes that were started.
     func restart(
-        _ nodes: [NodeID], overridesFaults: Bool, progress: @escaping @Sendable (String) -> Void
+        _ nodes: [NodeID], program: String?, overridesFaults: Bool, progress: @escaping @Sendable (String) -> Void
     ) async throws -> [NodeID] {
         now.changes += 1
         defer { now.changes -= 1 }
@@ -36,7 +37,8 @@ extension Supervisor {
         defer {
             if !left.isEmpty, now.phase == .running {
                 progress("not restarted: \(left.named)")
-                progress("to continue: suanpan cluster restart \(left.target)")
+                let option = program.map { " --program \($0.shellWord)" } ?? ""
+                progress("to continue: suanpan cluster restart \(left.target)\(option)")
             }
         }
         while let node = left.first {
@@ -45,6 +47,7 @@ extension Supervisor {
             if runs, !errors.isEmpty { break }
             if runs { try await awaitTurn(of: node, progress: progress) }
             defer { if runs { now.restarting = nil } }
+            try workspace.install(program, for: [.node(node)])
             left.removeFirst()
             do {
                 // An unstructured task does not inherit cancellation, so the node's restart is not interrupted halfway.

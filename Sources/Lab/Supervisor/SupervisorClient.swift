@@ -49,7 +49,11 @@ package struct SupervisorClient: Sendable {
 
     /// Starts the nodes that do not run, and restarts the others one at a time. Faults do not hold them any more.
     /// Returns the nodes that it has started: it leaves those alone that a new fault stops meanwhile.
-    package func restart(_ nodes: [NodeID]) async throws -> [NodeID] { try await call(.restart(nodes)).value }
+    ///
+    /// - Parameter program: a path from `Workspace.checked(program:)`; `nil` = each node keeps its program.
+    package func restart(_ nodes: [NodeID], program: String? = nil) async throws -> [NodeID] {
+        try await call(.restart(nodes, program: program)).value
+    }
 
     /// Lets paused nodes continue, whatever fault has paused them. Returns the nodes that have a process.
     package func unpause(_ nodes: [NodeID]) async throws -> [NodeID] { try await call(.unpause(nodes)).value }

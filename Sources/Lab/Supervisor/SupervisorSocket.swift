@@ -12,7 +12,7 @@ enum SupervisorRequest: Codable, Sendable {
     case down(onlyIfIdle: Bool)
     case start(Child)
     case stop(name: String)
-    case restart([NodeID])
+    case restart([NodeID], program: String?)
     case unpause([NodeID])
     case wipe(NodeID)
     case retire(NodeID)

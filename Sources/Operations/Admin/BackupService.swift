@@ -55,9 +55,11 @@ package final class BackupService: Sendable {
         let known = try Failure.configuring { try TopologyFile.topology(path: workspace.topologyFile) }
         let files = BackupDirectory(target)
         let probe = try NodeProbe(workspace, as: "backup", of: known.cluster)
-        try files.prepare()
+        try FileStore.makeDirectory(target, mode: 0o700)
         let follower = try BackupFollower(
             files, cluster: known.cluster, nodes: known.nodes, seed: .random(in: 0 ... .max), now: Clocks.monotonic())
+        // Only now is it known that this program may change the files.
+        try files.prepare()
         follower.place = files.place
         defer { follower.flush() }
         var (reported, refusal): (String?, String?)
@@ -75,6 +77,7 @@ package final class BackupService: Sendable {
                 } else {
                     // The tick tries the disk anew.
                     let earlier = follower.problem
+                    if let earlier, case .otherVersion = earlier { throw earlier }
                     follower.tick()
                     if case let lost = follower.takeLostFiles(), let first = lost.first {
                         let more = lost.count > 1 ? " and \(lost.count - 1) more" : ""

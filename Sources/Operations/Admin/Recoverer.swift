@@ -257,6 +257,9 @@ package struct Recoverer: Sendable {
             reason = "no node has \([shard].named): start one of \(nodes.named) on an empty disk"
         case .otherFounding(let node):
             reason = "node \(node) belongs to another founding than the other nodes, or than the backup"
+        case .oldProgram(nil, let version): reason = "\(VersionError(version, of: "the cluster"))"
+        case .oldProgram(let node?, let version):
+            reason = "the data need cluster version \(version): restart node \(node) with a program that knows it"
         case .exhausted: reason = "the cluster was recovered too often: continue in a new one"
         case .overtaken:
             return "another recovery has begun, a replica was damaged meanwhile, or a disk to restore is still or "

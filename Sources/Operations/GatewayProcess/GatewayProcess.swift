@@ -9,6 +9,7 @@ import SuanpanGateway
 import SuanpanGatewayStore
 import SuanpanHTTP
 import SuanpanISO20022
+import SuanpanSQL
 import SuanpanService
 import SuanpanWorkspace
 
@@ -84,7 +85,8 @@ package struct GatewayProcess: Sendable {
             return ExchangeSettings(participants: $0.participants, rates: rates, file: workspace.path($0.file))
         }
         let gateway = try await onThread {
-            Gateway(
+            try StoreVersion.check([location, inbox] + (file.exchange.map { [workspace.path($0.file)] } ?? []))
+            return Gateway(
                 members: members, reader: reader, key: try workspace.accountKey(),
                 messages: try MessageStore(location: location), inbox: try Inbox(path: inbox, topology: topology),
                 schemas: try schemas.map(Schemas.init(folder:)), exchange: exchange, cardNetworks: file.cardNetworks,

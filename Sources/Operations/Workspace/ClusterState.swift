@@ -90,6 +90,8 @@ package struct ClusterState: Codable, Hashable, Sendable {
     package var isTemporary: Bool?
     /// The flags that described the cluster when it was created, with their values. `cluster up` takes them again.
     package var flags: [String: String]?
+    /// The paths that `cluster restart --program` has given, by the name of the process.
+    package var programs: [String: String]?
     /// An older file lacks this key.
     private var gatewayPorts: [Gateway]?
 

@@ -9,7 +9,10 @@ import SuanpanText
 /// at. So no process has to be started, watched or ended.
 extension Workspace {
     /// The content of the file.
-    private struct Stored: Codable {
+    private struct Stored: VersionedJSON {
+        static let knownVersion = 1
+
+        var version = knownVersion
         var cluster: String
         /// Grows with each change of money. The revision file has the number too, so a lost or older file is noticed.
         var revision = 0
@@ -41,6 +44,7 @@ extension Workspace {
             throw .configuration("\(centralBankFile) is missing, but the central bank has booked money: restore it")
         }
         let bytes = try FileStore.bytes(centralBankFile)
+        try Stored.requireKnownVersion(of: bytes, at: centralBankFile)
         let stored: Stored
         do {
             stored = try JSON.decode(from: bytes)

@@ -38,6 +38,8 @@ extension ClearingNode {
         var status = NodeStatus(cluster: cluster, replica: replica, groups: engine.groupStatuses())
         status.ready = engine.isRunning
         status.mapNumber = engine.map.number
+        status.versions = NodeStatus.Versions(
+            highest: .highest, required: engine.map.requiredVersion, active: engine.map.activeVersion)
         status.lineage = engine.map.lineage
         status.incarnations = engine.map.incarnations.reduce(into: [Int: Incarnation]()) {
             $0[Int($1.node.rawValue)] = $1.incarnation
@@ -48,6 +50,7 @@ extension ClearingNode {
         for index in status.shards.indices {
             let shard = ShardID(status.shards[index].id)
             status.shards[index].notVoting = engine.notVoting(shard)
+            status.shards[index].clusterVersion = engine.clusterVersion(of: shard)
             status.shards[index].windows = engine.windowStatus(of: shard)
             status.shards[index].failoverMs = engine.failoverTime(of: shard)?.milliseconds
             status.shards[index].runningHash = engine.runningHash(of: shard).map { String($0, radix: 16) }

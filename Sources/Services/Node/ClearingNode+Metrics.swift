@@ -21,6 +21,15 @@ extension ClearingNode {
             Meter("suanpan_build_info", "The version of the program. The value is always 1.", by: ["version"]) {
                 node, page in page.add(1, node.configuration.version)
             },
+            Meter(
+                "suanpan_cluster_version",
+                "The highest cluster version that the program knows, and the required and the active one of its map.",
+                by: ["kind"]
+            ) { node, page in
+                page.add(Int(ClusterVersion.highest.rawValue), "highest")
+                page.add(Int(node.engine.map.requiredVersion.rawValue), "required")
+                page.add(Int(node.engine.map.activeVersion.rawValue), "active")
+            },
             Meter("suanpan_cpu_seconds_total", "User and system CPU time of the process.") { _ in
                 Double(ProcessClock.cpu) / 1e9
             },

@@ -1,16 +1,20 @@
 import CSuanpanPlatform
 import Glibc
+import SuanpanClearingModel
+import SuanpanFileFormats
 import SuanpanService
 
 package enum DataDirectoryError: Error, Hashable, Sendable, CustomStringConvertible {
     /// Another process has locked the directory. `pid` is its process id, if the lock file contains one.
     case inUse(path: String, pid: Int?)
     case failed(what: String, path: String, code: Int32)
+    case otherVersion(VersionError)
 
     /// Whether somebody has to correct something. Another process that uses the directory may end by itself.
     package var isLasting: Bool {
         switch self {
         case .inUse: false
+        case .otherVersion: true
         case .failed(_, _, let code): SuanpanNode.isLasting(code)
         }
     }
@@ -20,6 +24,7 @@ package enum DataDirectoryError: Error, Hashable, Sendable, CustomStringConverti
         case .inUse(let path, let pid):
             "data directory \(path) is in use by process \(pid.map(String.init) ?? "(unknown)"): "
                 + "two nodes must never share one; stop that process or use another directory"
+        case .otherVersion(let error): "\(error)"
         case .failed(let what, let path, let code): "\(what) \(path): \(errorText(code)) (errno \(code))"
         }
     }
@@ -38,6 +43,7 @@ package final class DataDirectory: Sendable {
 
     package init(path: String) throws(DataDirectoryError) {
         self.path = path
+        try Self.checkVersion(of: path + "/\(FileName.identity)")
         try Self.make(path)
         let descriptor = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
         guard descriptor >= 0 else { throw .failed(what: "cannot open data directory", path: path, code: errno) }
@@ -66,6 +72,17 @@ package final class DataDirectory: Sendable {
     deinit {
         Glibc.close(lock)
         Glibc.close(descriptor)
+    }
+
+    /// An old program must not even write the lock file. All other errors are found later, under the lock.
+    private static func checkVersion(of identity: String) throws(DataDirectoryError) {
+        let file = open(identity, O_RDONLY | O_CLOEXEC)
+        guard file >= 0 else { return }
+        defer { Glibc.close(file) }
+        var bytes = [UInt8](repeating: 0, count: 2 * FileHeader.bytes)
+        _ = pread(file, &bytes, bytes.count, 0)
+        let header = bytes.withUnsafeBytes { FileHeader(identityFile: $0) }
+        if let error = header?.version.error(in: identity) { throw .otherVersion(error) }
     }
 
     /// Makes the directory and its missing parent directories, with mode 0700.

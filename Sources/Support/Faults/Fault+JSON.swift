@@ -23,6 +23,10 @@ extension Fault {
         // Nobody knows here which nodes exist, and how much traffic the links have.
         let reader = FaultFormat(cluster: nil, rate: 0)
         self = try reader.fault(kind, try block.required(kind.rawValue))
+        // Whoever may use the console must not run any program of the machine.
+        if case .restart(_, _?) = self {
+            throw value.error("only a scenario can name a program", "type 'suanpan cluster restart --program' instead")
+        }
     }
 }
 

@@ -21,7 +21,9 @@ package enum Fault: Codable, Hashable, Sendable {
     /// The wall clocks are wrong by this time. Positive = ahead.
     case clock(Target, milliseconds: Int64)
     /// The nodes shut down cleanly and start again, one after the other.
-    case restart(Target)
+    ///
+    /// - Parameter program: the path of another build that they run from then on.
+    case restart(Target, program: String? = nil)
     /// The disks are lost. The nodes come back with empty ones, and their shards take them in again.
     case wipe(Target)
     /// A simulated bank responds to no authorisation request. `nil` = all banks.
@@ -35,7 +37,7 @@ package enum Fault: Codable, Hashable, Sendable {
     case insideGateways(GatewayFault)
     /// The gateways' senders begin the next business day. The operator opens it only when the fault is over.
     case day
-    /// One new node joins in each of these cities. They get the next numbers. This and the next three are no failures,
+    /// One new node joins in each of these cities. They get the next numbers. This and the next four are no failures,
     /// but an operator's commands. Each ends by itself, when no replica moves any more.
     ///
     /// - Parameter rebalance: whether replicas move to them at once. Otherwise they are spares.
@@ -48,6 +50,8 @@ package enum Fault: Codable, Hashable, Sendable {
     ///
     /// - Parameter fromBackup: whether the run keeps a backup from its start, for the disaster recovery to use.
     case recover(fromBackup: Bool)
+    /// The cluster activates the version of its nodes' program.
+    case upgrade
 
     /// Where a link fault has an effect.
     package enum Links: Codable, Hashable, Sendable {
@@ -90,7 +94,7 @@ package enum Fault: Codable, Hashable, Sendable {
         case kill, pause, powerOff, partition, slow, reset, disk, clock, restart, wipe, bank, centralBank, gateway, day
         case pauseGateway, loseResponse, delayResponse, repeatEvents
         case addNode = "add-node"
-        case decommission, rebalance, recover
+        case decommission, rebalance, recover, upgrade
 
         /// What the fault breaks. Two faults of the same part and the same nodes contradict each other.
         package var part: Part {
@@ -101,7 +105,7 @@ package enum Fault: Codable, Hashable, Sendable {
             case .clock: .clock
             case .bank, .centralBank, .gateway, .day: .participant
             case .pauseGateway, .loseResponse, .delayResponse, .repeatEvents: .participant
-            case .addNode, .decommission, .rebalance, .recover: .map
+            case .addNode, .decommission, .rebalance, .recover, .upgrade: .map
             }
         }
 
@@ -146,7 +150,7 @@ package enum Fault: Codable, Hashable, Sendable {
         case .reset(let links): (.reset, .links(links))
         case .disk(let target, _): (.disk, .nodes(target))
         case .clock(let target, _): (.clock, .nodes(target))
-        case .restart(let target): (.restart, .nodes(target))
+        case .restart(let target, _): (.restart, .nodes(target))
         case .wipe(let target): (.wipe, .nodes(target))
         case .bank: (.bank, .participant)
         case .centralBank: (.centralBank, .participant)
@@ -158,6 +162,7 @@ package enum Fault: Codable, Hashable, Sendable {
         case .decommission(let target): (.decommission, .nodes(target))
         case .rebalance: (.rebalance, .cluster)
         case .recover: (.recover, .cluster)
+        case .upgrade: (.upgrade, .cluster)
         }
     }
 
@@ -180,10 +185,11 @@ package enum Fault: Codable, Hashable, Sendable {
         case .reset(let links): .reset(try replaced(links, new))
         case .disk(let target, let fault): .disk(try new(target), fault)
         case .clock(let target, let milliseconds): .clock(try new(target), milliseconds: milliseconds)
-        case .restart(let target): .restart(try new(target))
+        case .restart(let target, let program): .restart(try new(target), program: program)
         case .wipe(let target): .wipe(try new(target))
         case .decommission(let target): .decommission(try new(target))
-        case .bank, .centralBank, .gateway, .pauseGateway, .insideGateways, .day, .addNode, .rebalance, .recover: self
+        case .bank, .centralBank, .gateway, .pauseGateway, .insideGateways, .day: self
+        case .addNode, .rebalance, .recover, .upgrade: self
         }
     }
 

@@ -26,7 +26,10 @@ struct FaultFormat {
         case .kill: return .kill(try target(value))
         case .pause: return .pause(try target(value))
         case .powerOff: return .powerOff(try target(value))
-        case .restart: return .restart(try target(value))
+        case .restart:
+            guard value.keys != nil else { return .restart(try target(value)) }
+            let block = try value.block("'restart'", keys: ["node", "program"])
+            return .restart(try target(try block.required("node")), program: try block["program"]?.text("program"))
         case .wipe: return .wipe(try target(value))
         case .partition: return .partition(try links(value, kind, moreKeys: ["clients"]))
         case .reset: return .reset(try links(value, kind, moreKeys: ["clients"]))
@@ -61,6 +64,9 @@ struct FaultFormat {
         case .rebalance:
             _ = try value.choice("rebalance", of: ["all"])
             return .rebalance
+        case .upgrade:
+            _ = try value.choice("upgrade", of: ["all"])
+            return .upgrade
         case .recover: return .recover(fromBackup: try value.choice("recover", of: ["replicas", "backup"]) == "backup")
         }
     }
@@ -260,11 +266,13 @@ extension FaultFormat {
         switch fault {
         case .kill(let target), .pause(let target), .powerOff(let target), .wipe(let target):
             return [.init(name, node(target)), end]
-        case .restart(let target), .decommission(let target): return [.init(name, node(target))]
+        case .restart(let target, let program?):
+            return [.init(name, Node(line: [.init("node", node(target)), .init("program", program)]))]
+        case .restart(let target, nil), .decommission(let target): return [.init(name, node(target))]
         case .addNode(let cities, let rebalance):
             let list = cities.count == 1 ? Node(cities[0]) : Node(cities.map { Node($0) }, .implicit, .flow)
             return [.init(name, rebalance ? list : Node(line: [.init("city", list), .init("rebalance", false)]))]
-        case .rebalance: return [.init(name, "all")]
+        case .rebalance, .upgrade: return [.init(name, "all")]
         case .recover(let fromBackup): return [.init(name, fromBackup ? "backup" : "replicas")]
         case .partition(let links), .reset(let links):
             let fields = fields(of: links)

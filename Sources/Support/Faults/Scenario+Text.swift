@@ -10,7 +10,7 @@ extension Scenario {
             Node(line: [
                 .init("nodes", $0.nodes), .init("sites", $0.sites), .init("shards", $0.shards),
                 .init("replicas", $0.replicas), .init("latency", $0.latency.map { "\($0)ms" }),
-                .init("cpus", $0.cpus), .init("nodesPerMachine", $0.nodesPerMachine),
+                .init("cpus", $0.cpus), .init("nodesPerMachine", $0.nodesPerMachine), .init("program", $0.program),
             ])
         }
         let readers = subscribers.map { Node(line: [.init($0.areReading ? "bureaus" : "unread", $0.count)]) }

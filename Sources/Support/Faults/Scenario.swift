@@ -21,6 +21,8 @@ package struct Scenario: Codable, Hashable, Sendable {
         package var latency: UInt32?
         /// The cores that each node may use; `nil` = as many as it needs.
         package var cpus: Double?
+        /// The path of the build with which the nodes begin; `nil` = this one.
+        package var program: String?
         package init() {}
     }
 
@@ -192,7 +194,7 @@ extension Scenario {
     }
 
     /// Whether a step adds, decommissions or rebalances nodes.
-    package var changesNodes: Bool { steps.contains { $0.fault.kind.part == .map && $0.fault.kind != .recover } }
+    package var changesNodes: Bool { steps.contains { [.addNode, .decommission, .rebalance].contains($0.fault.kind) } }
 
     /// Whether the scenario has a disaster recovery, and so may lose acknowledged payments.
     package var acceptsLoss: Bool { steps.contains { $0.fault.kind == .recover } }

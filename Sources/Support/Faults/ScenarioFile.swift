@@ -77,8 +77,10 @@ package enum ScenarioFile {
 
     private static func cluster(_ value: YAMLValue) throws(ConfigurationError) -> Scenario.Cluster {
         let block = try value.block(
-            "'cluster'", keys: ["nodes", "sites", "shards", "replicas", "latency", "cpus", "nodesPerMachine"])
+            "'cluster'",
+            keys: ["nodes", "sites", "shards", "replicas", "latency", "cpus", "nodesPerMachine", "program"])
         var cluster = Scenario.Cluster()
+        cluster.program = try block["program"]?.text("program")
         cluster.nodesPerMachine = try block["nodesPerMachine"]?.number("nodesPerMachine", in: 1...Limits.maximumNodes)
         if let sites = block["sites"] {
             let text = try sites.text("sites")

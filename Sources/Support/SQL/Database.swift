@@ -1,12 +1,53 @@
+import Foundation
+
 /// A store is down, full or busy. The text never has a password or the data of a row.
 package struct StoreError: Error, Sendable, CustomStringConvertible {
     package let description: String
     /// Whether the file is damaged, so that another try cannot help.
     package var isDamage = false
+    /// Whether the store needs a newer program. It is intact, and nothing was written.
+    package fileprivate(set) var needsNewerProgram = false
 
     package init(_ description: String, isDamage: Bool = false) {
         self.description = description
         self.isDamage = isDamage
+    }
+}
+
+/// Each SQL store records the version that a program must know to use it. Gateways of two releases share one store. So
+/// a release only adds to it, and leaves that number alone while the release before can ignore the additions: new
+/// tables and indexes, and in the message store also new columns.
+package enum StoreVersion {
+    /// What a new store gets.
+    static let needed: UInt64 = 1
+    package static let known: UInt64 = 1
+
+    static func require(_ version: UInt64, of store: String) throws {
+        guard version > known else { return }
+        var error = StoreError(
+            "\(store) has store version \(version), and this program knows only \(known): use a newer program. "
+                + "Nothing was changed")
+        error.needsNewerProgram = true
+        throw error
+    }
+
+    /// Throws only if one of these stores needs a newer program. One that is missing, damaged or down passes.
+    ///
+    /// - Parameter locations: SQLite files, folders with such files, or URLs of PostgreSQL.
+    package static func check(_ locations: [String]) throws {
+        for location in locations {
+            do {
+                if location.contains("://") {
+                    _ = try PostgreSQL(url: location, setUp: [])
+                } else if let names = try? FileManager.default.contentsOfDirectory(atPath: location) {
+                    try check(names.filter { $0.hasSuffix(".sqlite") }.map { "\(location)/\($0)" })
+                } else if try SQLite.exists(location) {
+                    _ = try SQLite(path: location, setUp: [])
+                }
+            } catch let error as StoreError where !error.needsNewerProgram {
+                continue
+            }
+        }
     }
 }
 

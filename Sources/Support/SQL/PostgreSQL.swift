@@ -46,6 +46,10 @@ package final class PostgreSQL: Database {
         try transaction {
             // `IF NOT EXISTS` fails if two gateways make a table at once. The lock's number is "suanpan" in ASCII.
             try run("SELECT pg_advisory_xact_lock(x'7375616e70616e'::bigint)")
+            try run("CREATE TABLE IF NOT EXISTS store_version AS SELECT \(StoreVersion.needed) AS needed")
+            for row in try run("SELECT needed::text::bytea FROM store_version") {
+                try StoreVersion.require(UInt64(String(decoding: row[0].bytes, as: UTF8.self)) ?? 0, of: "PostgreSQL")
+            }
             for statement in setUp { try run(statement) }
         }
     }

@@ -22,8 +22,13 @@ package final class SQLite: Database {
         // Closing a descriptor of our own would release the locks that SQLite holds on the file.
         guard mknod(path, S_IFREG | 0o600, 0) == 0 || errno == EEXIST else { throw Self.systemError(path) }
         try check(sqlite3_open_v2(path, &handle, SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX, nil))
+        sqlite3_busy_timeout(handle, Self.busyTimeout)
+        let version = try run("PRAGMA user_version")[0][0].integer
+        try StoreVersion.require(version, of: path)
+        let stamp = version == 0 && !setUp.isEmpty ? ["PRAGMA user_version = \(StoreVersion.needed)"] : []
         // If two processes set up a new file at once, one of them fails without waiting for the lock.
-        for statement in setUp {
+        sqlite3_busy_timeout(handle, 0)
+        for statement in setUp + stamp {
             var result = sqlite3_exec(handle, statement, nil, nil, nil)
             for _ in 0..<Self.busyTimeout / 10 where result == SQLITE_BUSY {
                 sqlite3_sleep(10)

@@ -23,7 +23,7 @@ extension SimScenario {
         case .kill(let target): return (.kill, try aim(target))
         case .pause(let target): return (.pause, try aim(target))
         case .powerOff(let target): return (.powerOff, try aim(target))
-        case .restart(let target): return (.restart, try aim(target))
+        case .restart(let target, nil): return (.restart, try aim(target))
         case .wipe(let target): return (.wipe, try aim(target))
         case .clock(let target, let milliseconds): return (.clock, try aim(target, milliseconds: milliseconds))
         case .disk(let target, .stall): return (.diskStall, try aim(target))
@@ -56,7 +56,7 @@ extension SimScenario {
         case .decommission(let target): return (.decommission, try aim(target))
         case .rebalance: return (.rebalance, try aim(.all))
         case .recover(let fromBackup): return (fromBackup ? .restore : .newEpoch, try aim(.all))
-        case .bank, .centralBank, .gateway, .pauseGateway, .insideGateways, .day:
+        case .bank, .centralBank, .gateway, .pauseGateway, .insideGateways, .day, .upgrade, .restart(_, _?):
             throw ConfigurationError(
                 file: file, problem: "a scenario cannot aim the fault '\(fault.kind.rawValue)' in the simulator",
                 remedy: "leave it out. Without --scenario, simulated banks and the central bank fail at random")

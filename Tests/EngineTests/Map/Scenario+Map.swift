@@ -39,12 +39,15 @@ extension Scenario {
         }
     }
 
+    private var lastEvents: String {
+        cluster.machines.flatMap { machine in
+            machine.log.suffix(16).map { "\(machine.node) \($0.kind) \($0.shard as Any) \($0.fields.map(\.value))" }
+        }.joined(separator: "\n")
+    }
+
     func awaitRest(within milliseconds: Int = 20_000, sourceLocation: SourceLocation = #_sourceLocation) throws {
         let isReached = cluster.reaches(isAtRest && cluster.isLevel, within: milliseconds)
-        let story = cluster.machines.flatMap { machine in
-            machine.log.suffix(8).map { "\(machine.node) \($0.kind) \($0.shard as Any) \($0.fields.map(\.value))" }
-        }
-        try #require(isReached, "\(story.joined(separator: "\n"))", sourceLocation: sourceLocation)
+        try #require(isReached, "\(lastEvents)", sourceLocation: sourceLocation)
         #expect(cluster.hashesAgree && cluster.machines.allSatisfy { $0.fatal == nil }, sourceLocation: sourceLocation)
     }
 
@@ -53,10 +56,12 @@ extension Scenario {
         _ decided: [(Instruction, Decision)], at node: UInt32, sourceLocation: SourceLocation = #_sourceLocation
     ) throws {
         let shard = decided[0].1.shard
-        if cluster.leader(of: shard) != NodeID(node) {
+        // A leader hands over to no replica that has asked for its state within the last three seconds.
+        for _ in 0..<5 where cluster.leader(of: shard) != NodeID(node) {
             operate(.transferLeadership(shard: shard, to: NodeID(node)), shard: shard)
+            _ = cluster.reaches(cluster.leader(of: shard) == NodeID(node), within: 1_000)
         }
-        try cluster.require(cluster.leader(of: shard) == NodeID(node), sourceLocation: sourceLocation)
+        try #require(cluster.leader(of: shard) == NodeID(node), "\(lastEvents)", sourceLocation: sourceLocation)
         expectKnown(decided.prefix(3) + decided.suffix(3), sourceLocation: sourceLocation)
         #expect(machine(node).engine?.metrics.recordsFetched == 0, sourceLocation: sourceLocation)
     }

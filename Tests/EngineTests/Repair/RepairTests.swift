@@ -328,11 +328,10 @@ final class TestPeer {
     }
 
     /// Sends a `NodeNotice` with an empty replica of shard 1. Before that, the node takes no entries from this peer.
-    func sendNotice(schema: UInt16 = 16) {
+    func sendNotice() {
         var notice = WireWriter()
         func zeros(_ count: Int) { notice.bytes += repeatElement(0, count: count) }
         notice.u8(0)
-        notice.u16(schema)
         zeros(8)
         // The open window; then the settled one, two times, empty lists, and two blank marks of disks.
         notice.u32(1)

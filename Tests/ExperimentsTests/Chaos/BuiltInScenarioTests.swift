@@ -8,7 +8,8 @@ struct BuiltInScenarioTests {
     @Test func theFilesAreInTheProgram() {
         let scenarios = Scenario.builtIn
         #expect(scenarios.map(\.name).contains("leader-killed-under-load"))
-        #expect(Set(scenarios.flatMap(\.steps).map(\.fault.kind)) == Set(Fault.Kind.allCases))
+        // An upgrade needs a second program.
+        #expect(Set(scenarios.flatMap(\.steps).map(\.fault.kind) + [.upgrade]) == Set(Fault.Kind.allCases))
     }
 
     @Test func chaosTakesTheMainPathAndTheBenchmarkOnlyWhatItNames() {

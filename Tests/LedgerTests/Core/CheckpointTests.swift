@@ -115,12 +115,12 @@ struct CheckpointTests {
     }
 
     @Test("a state of another program version is refused, and the reason says so")
-    func otherSchema() {
+    func otherVersion() {
         let driver = ShardDriver()
         let slab = driver.ledger.encodeState()
         var state = Array(slab.bytes)
-        state[0] = 1
-        #expect(throws: CheckpointError.otherSchema(1)) {
+        state[0] = 200
+        #expect(throws: CheckpointError.otherVersion(VersionError(ClusterVersion(200), of: "the state"))) {
             try driver.ledger.restored(from: CheckpointContent(state: Slab(state)))
         }
     }

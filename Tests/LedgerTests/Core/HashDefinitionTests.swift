@@ -122,7 +122,7 @@ struct HashDefinitionTests {
         #expect(ledger.stateHash == SipHash(cluster: testCluster).hash(state))
         let bytes = Array(state.bytes)
         let word = { (offset: Int) in (0..<8).reduce(UInt64(0)) { $0 | UInt64(bytes[offset + $1]) << UInt64(8 * $1) } }
-        #expect(Array(bytes[0..<8]) == [16, 0, 1, 0, 3, 0, 0, 0])
+        #expect(Array(bytes[0..<8]) == [1, 0, 1, 0, 3, 0, 0, 0])
         #expect(word(8) == testCluster.high && word(16) == testCluster.low)
         #expect(word(24) == world.driver.index.rawValue && word(32) == 1)
         #expect(word(40) == ledger.lastLedgerTime.rawValue && word(48) == ledger.nextOrdinal.rawValue)

@@ -19,7 +19,7 @@ struct ClusterCommand: ParsableCommand {
             ClusterUp.self, ClusterRun.self, ClusterEnv.self, ClusterCreate.self, ClusterValidate.self,
             ClusterInit.self, ClusterConnect.self, ClusterList.self,
             ClusterStatusCommand.self, ClusterLogs.self, ClusterRestart.self,
-            ClusterScrub.self, ClusterCertificates.self,
+            ClusterUpgrade.self, ClusterKnownVersion.self, ClusterScrub.self, ClusterCertificates.self,
             GenerateCommand.self, ClusterDown.self, ClusterPurge.self,
         ],
         groupedSubcommands: [
@@ -176,6 +176,9 @@ struct ClusterRestart: AsyncParsableCommand {
             A node on an empty disk just starts, and its shards refill it. --wipe empties the disk first, but only if \
             every shard has a quorum without the node.
 
+            With --program, nodes or gateways run another build of suanpan from now on. 'all' then includes the \
+            gateways.
+
             Examples:
               suanpan cluster restart 3
               suanpan cluster restart 3 --wipe
@@ -183,6 +186,8 @@ struct ClusterRestart: AsyncParsableCommand {
     @OptionGroup var options: TargetOptions
     @Flag(help: "Enable the injection of network, disk and clock faults.") var allowFaults = false
     @Flag(help: "Delete the data of one node before it starts.") var wipe = false
+    @Option(help: ArgumentHelp("Another build of suanpan to run.", valueName: "path"), completion: .file())
+    var program: String?
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
@@ -190,6 +195,14 @@ struct ClusterRestart: AsyncParsableCommand {
         let supervisor = SupervisorClient.noting(options.workspace)
         guard !wipe || UInt32(options.target) != nil else {
             throw Failure.usage("--wipe is for one node at a time: give its id, as in 3")
+        }
+        guard self.program == nil || !wipe && !["banks", "cards"].contains(options.target) else {
+            throw Failure.usage("--program is for nodes and gateways, and does not go with --wipe")
+        }
+        let program = try await workspace.checked(program: self.program)
+        func restartGateway(_ number: Int) async throws {
+            try workspace.install(program, for: [.gateway(number)])
+            try await supervisor.start(.gateway(number))
         }
         guard options.target != "banks" else {
             guard try workspace.state().hasBanks, workspace.admin.processes != nil else {
@@ -211,7 +224,7 @@ struct ClusterRestart: AsyncParsableCommand {
         guard options.target != "gateways" else {
             let numbers = try workspace.admin.processes == nil ? [] : workspace.supervisedGateways()
             guard !numbers.isEmpty else { throw Failure.noGateways }
-            for number in numbers { try await supervisor.start(.gateway(number)) }
+            for number in numbers { try await restartGateway(number) }
             return output.render(["gateways": numbers], text: "restarted: \(numbers.count.counted("gateway"))")
         }
         let nodes = try await options.nodes()
@@ -221,7 +234,10 @@ struct ClusterRestart: AsyncParsableCommand {
             return output.render(
                 ["nodes": nodes], text: "restarted on an empty disk: \(nodes.named). Its shards refill it")
         }
-        let started = try await untilInterrupted { try await supervisor.restart(nodes) }
+        let started = try await untilInterrupted { try await supervisor.restart(nodes, program: program) }
+        if program != nil, options.target == "all" {
+            for number in try workspace.supervisedGateways() { try await restartGateway(number) }
+        }
         output.render(["nodes": started], text: "restarted: \(started.isEmpty ? "no node" : started.named)")
     }
 }

@@ -35,11 +35,13 @@ struct GrowthReport: Encodable {
     let moves: [Move]
     let bytes: UInt64
     let estimatedSeconds: Int
-    /// Why the moves may not come to an end.
+    /// Why the moves may not come to an end, or what else may stop.
     let blockers: [String]
     /// Whether an earlier command has made the change.
     let wasUnderWay: Bool
     let deadAfterSeconds: UInt32
+    /// The version that the cluster has afterwards.
+    let clusterVersion: ClusterVersion
     /// How long it took; `nil` = a dry run.
     @OrNull private(set) var seconds: Double?
 
@@ -61,9 +63,12 @@ struct GrowthReport: Encodable {
         }
         bytes = moves.reduce(0) { $0 + $1.bytes }
         estimatedSeconds = plan.preview.seconds
-        blockers = plan.preview.blockers
+        let endsOldBackup = end.requiredVersion > before.requiredVersion && !before.backup.isEmpty
+        let backup = "the backup in \(before.backup) stops unless it runs the new program"
+        blockers = plan.preview.blockers + (endsOldBackup ? [backup] : [])
         wasUnderWay = plan.isUnderWay
         deadAfterSeconds = end.deadAfterSeconds
+        clusterVersion = end.requiredVersion
     }
 
     mutating func finish(with map: ClusterMap, after time: Duration) {
@@ -122,6 +127,9 @@ struct GrowthReport: Encodable {
         case .rebalance(true): return moves.isEmpty ? "balanced: no replica had to move" : "balanced, \(time)"
         case .rebalance(false):
             return wasUnderWay ? "no rebalance is under way" : "cancelled: the rebalance. Moves under way are finished"
+        case .upgrade where plan.before.activeVersion == clusterVersion:
+            return "nothing to upgrade: the cluster has version \(clusterVersion), and no program knows a newer one"
+        case .upgrade: return "upgraded to cluster version \(clusterVersion). Older programs no longer start"
         case .readdress(let nodes): return "readdressed: \(nodes.map(\.id).named)"
         case .deadAfter(let seconds): return "a node is replaced when nobody has heard it for \(Int(seconds).timeText)"
         }

@@ -159,7 +159,7 @@ extension Workspace {
         guard let exchange = try gatewayFile().exchange else {
             throw Failure(.notFound, "\(gatewayPath) has no FX provider: see docs/reference/files.md, \"exchange\"")
         }
-        do { return try ExchangeFile(path: path(exchange.file)) } catch { throw Failure(.file, "\(error)") }
+        return try ExchangeFile(path: path(exchange.file))
     }
 }
 

@@ -127,14 +127,15 @@ final class SnapshotReceiver: NodePart {
     /// Turns the received snapshot into a checkpoint. If the group is writing another checkpoint, the snapshot waits
     /// for it.
     func finish() {
-        guard let current = transfer, current.isReceived, current.written == current.content.totalBytes,
+        guard let current = transfer, let ledger = current.content.ledger,
+            current.written == current.content.totalBytes,
             !current.isFinishing, let group = replicas.groups[current.shard], !group.isCheckpointing,
             group.waitingCheckpoint == nil
         else { return }
         guard wants(current.head, group) else { return dropOvertaken() }
         transfer!.isFinishing = true
         group.isCheckpointing = true
-        replicas.log.finishSnapshot(at: current.head, ops: &context.effects.disk)
+        replicas.log.finishSnapshot(at: current.head, version: ledger.clusterVersion, ops: &context.effects.disk)
     }
 
     /// A checkpoint is durable. If it is the snapshot, the group uses the snapshot's state from now on.

@@ -8,10 +8,13 @@ import SuanpanWire
 extension Links {
     func peer(_ node: NodeID) -> Peer? { peers.first { $0.node == node } }
 
-    func peerOpened(_ replica: ReplicaID, mapNumber: UInt64, _ connection: Connection) -> Arrival? {
-        guard let peer = peer(replica.node), ClusterMap.epoch(of: mapNumber) == context.map.epoch else {
+    func peerOpened(_ replica: ReplicaID, _ hello: Hello, _ connection: Connection) -> Arrival? {
+        let mapNumber = hello.mapNumber
+        // A disk that has missed an upgrade must get no entries while an old program could still start on it.
+        let hasSameVersion = hello.requiredVersion == context.map.requiredVersion
+        guard let peer = peer(replica.node), ClusterMap.epoch(of: mapNumber) == context.map.epoch, hasSameVersion else {
             // With its newer map, this node may know it. With this node's map, it learns that it was dropped, or that
-            // an epoch has begun.
+            // an epoch or an upgrade has begun.
             connection.kind = .outsider
             if mapNumber > context.map.number { return nil }
             if mapNumber < context.map.number { sendMap(on: connection) }

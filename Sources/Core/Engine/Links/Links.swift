@@ -193,6 +193,7 @@ final class Links: NodePart {
         )
         hello.lineage = context.map.lineage
         hello.process = process
+        hello.requiredVersion = context.map.requiredVersion
         send(hello, to: ReplyAddress(connection: connection.id, request: 0))
     }
 
@@ -216,6 +217,7 @@ final class Links: NodePart {
             return turnAway(connection, .wrongCluster, "hello of cluster \(hello.cluster); this is \(cluster)")
         }
         if let error = hello.versionError { return turnAway(connection, .unsupportedVersion, error) }
+        connection.output.version = hello.commonVersion
         if hello.side == .newcomer { return meetNewcomer(hello, connection) }
         if let error = topologyError(hello) {
             if let node = connection.authority.node { peer(node)?.hasOtherTopology = true }
@@ -244,7 +246,7 @@ final class Links: NodePart {
                     "node \(replica.node) in epoch \(hello.lineage.newest) has another history than node \(me.node) "
                         + "in epoch \(context.map.lineage.newest): see 'suanpan cluster status'")
             }
-            return peerOpened(replica, mapNumber: hello.mapNumber, connection)
+            return peerOpened(replica, hello, connection)
         }
     }
 

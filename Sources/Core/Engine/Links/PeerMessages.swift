@@ -51,8 +51,6 @@ struct NodeNotice: WireStruct, Equatable {
     /// See `ClientReach`.
     var isUnreached = false
     var isUntried = false
-    /// The schema of the entries that the node writes and reads. All nodes of a cluster must have the same one.
-    var schema: UInt16
     /// The directory version that this node has applied. Zero if the node has no replica of the directory.
     var directoryVersion: DirectoryVersion
     /// As the directory has committed them.
@@ -78,11 +76,9 @@ struct NodeNotice: WireStruct, Equatable {
     /// The forks of the sender's halted replicas.
     var forks: [ClusterMap.Fork] = []
 
-    static let blank = NodeNotice(
-        schema: 0, directoryVersion: .zero, windows: .first, sentAt: .zero, leads: [], hashes: [])
+    static let blank = NodeNotice(directoryVersion: .zero, windows: .first, sentAt: .zero, leads: [], hashes: [])
     mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
         try coder.field(&isDiskFull, "notice of a full disk")
-        try coder.field(&schema)
         try coder.field(&directoryVersion)
         try coder.field(&windows.open)
         try coder.field(&windows.settled)

@@ -70,10 +70,7 @@ package final class Newcomer {
             read(.identity, among: names) { [unowned self] identityFile in
                 read(.map, among: names) { [unowned self] mapFile in
                     read(.epoch, among: names) { [unowned self] epochFile in
-                        let maps = [mapFile, epochFile].map { file in
-                            withExtendedLifetime(file) { MapFile(file.bytes) }
-                        }
-                        found(identityFile, maps[0], epochFile: maps[1], among: names)
+                        found(identityFile, map: mapFile, epoch: epochFile, among: names)
                     }
                 }
             }
@@ -95,11 +92,14 @@ package final class Newcomer {
         }
     }
 
-    private func found(_ identityFile: Slab, _ mapFile: MapFile?, epochFile: MapFile?, among names: [FileName]) {
+    private func found(_ identityFile: Slab, map: Slab, epoch: Slab, among names: [FileName]) {
+        defer { withExtendedLifetime((identityFile, map, epoch)) {} }
+        let mapFile = MapFile(map.bytes)
+        let epochFile = MapFile(epoch.bytes)
         do throws(RecoveryError) {
-            identity = try withExtendedLifetime(identityFile) { () throws(RecoveryError) in
-                try NodeIdentity.replica(in: identityFile.bytes, cluster: cluster, node: node)
-            }
+            identity = try NodeIdentity.replica(in: identityFile.bytes, cluster: cluster, node: node)
+            try RecoveryError.check(MapFile.neededVersion(map.bytes), of: .map)
+            try RecoveryError.check(MapFile.neededVersion(epoch.bytes), of: .epoch)
         } catch {
             return fail("\(error)")
         }
@@ -140,13 +140,15 @@ package final class Newcomer {
 
     /// Stores the identity first. A node that has only that gets its map from any peer.
     private func begin(as replica: ReplicaID, _ map: ClusterMap, then: @escaping () -> Void = {}) {
+        if let error = map.versionError { return fail("\(error)") }
         guard identity == nil else {
             return store(MapFile(map)) { [unowned self] in
                 result = (replica, map)
                 then()
             }
         }
-        let bytes = NodeIdentity(cluster: cluster, replica: replica).encoded
+        let owner = NodeIdentity(cluster: cluster, replica: replica)
+        let bytes = owner.identityFile(generation: 0, version: map.requiredVersion)
         files.replace(.identity, through: .identityTemporary, with: bytes) { [unowned self] error in
             if let error { return fail(.failed(error), doing: "writing 'identity'") }
             identity = replica
@@ -226,7 +228,7 @@ package final class Newcomer {
         switch (connection.kind, header.type) {
         case (.handshake, .hello): greet(try Hello.decode(body), connection)
         case (.outsider, .admission):
-            let admission = try Admission.decode(body)
+            let admission = try Admission.decode(body, version: header.version)
             close(connection)
             guard !isBusy, admission.replica.node == node, identity ?? admission.replica == admission.replica,
                 admission.map.topology.cluster == cluster, continuesHistory(admission)
@@ -254,6 +256,7 @@ package final class Newcomer {
                 connection, Refusal(.wrongCluster, message: "hello of cluster \(hello.cluster); this is \(cluster)"))
         }
         if let error = hello.versionError { return close(connection, Refusal(.unsupportedVersion, message: error)) }
+        connection.output.version = hello.commonVersion
         if hello.side == .client {
             // Others would only keep their connection to a node that cannot serve them.
             guard connection.authority.operatorName != nil else { return close(connection) }
@@ -270,6 +273,8 @@ package final class Newcomer {
                 close(connection)
                 return begin(as: ReplicaID(node: node, incarnation: .first), stored.map)
             }
+            // Otherwise each start of an old program would use up an incarnation.
+            if identity == nil, let error = hello.requiredVersion.error(in: "the cluster") { return fail("\(error)") }
             connection.kind = .outsider
         }
         send(Hello(cluster: cluster, side: .newcomer, replica: identity, name: "suanpan node \(node)"), on: connection)
@@ -300,6 +305,7 @@ package final class Newcomer {
         guard request.node == node, map.topology.node(node) != nil, map.topology.cluster == cluster else {
             return refuse(stranger)
         }
+        if let error = map.versionError { return refuse("node \(node): \(error)") }
         guard map.fitsEntry else { return refuse("the topology is too large: pin fewer participants") }
         switch (request.step, stored?.map) {
         case (.prepare, nil): store(MapFile(map, isPrepared: true), then: reply)

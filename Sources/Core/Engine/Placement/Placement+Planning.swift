@@ -56,6 +56,12 @@ extension Placement {
             if propose(map) { context.emit(.mapPlanned, ["change": "record a fork"]) }
             return
         }
+        if map.activeVersion < map.requiredVersion, census.nodesWithoutMap.isEmpty {
+            map.number += 1
+            map.activeVersion = map.requiredVersion
+            if propose(map) { context.emit(.mapPlanned, ["change": "activate version \(map.activeVersion)"]) }
+            return
+        }
         if let place = copies.backupSource.status?.place, place != map.backup, place != context.map.backup {
             var next = map
             next.number += 1

@@ -44,7 +44,10 @@ final class Placement: NodePart {
     ///
     /// - Parameter map: a map that the directory has committed.
     func offer(_ map: ClusterMap) {
-        if map.number > context.newestMap.number, isAdmitted(by: map) { context.newestMap = map }
+        if map.number > context.newestMap.number, isAdmitted(by: map) {
+            if let error = map.versionError { return context.fail(configuration: true, "\(error)") }
+            context.newestMap = map
+        }
         saveMap()
     }
 
@@ -77,6 +80,10 @@ final class Placement: NodePart {
     func saveMap() {
         guard context.newestMap.number > context.map.number, files.isIdle, now >= retryAt else { return }
         let map = context.newestMap
+        if map.requiredVersion > context.map.requiredVersion {
+            // The file `map` may be lost, so `identity` must keep old programs out.
+            guard replicas.log.require(map.requiredVersion, &context.effects.disk) else { return }
+        }
         let beginsEpoch = map.epoch > context.map.epoch
         files.store(MapFile(map), beginsEpoch: beginsEpoch) { [unowned self] in
             if let error = $0 {
@@ -84,6 +91,7 @@ final class Placement: NodePart {
                 return context.emit(.mapNotWritten, ["map": "\(map.number)", "error": "\(error)"])
             }
             context.map = map
+            replicas.log.activeVersion = map.activeVersion
             if beginsEpoch { enterEpoch() }
             followMap()
             saveMap()

@@ -52,10 +52,16 @@ extension Replicas {
         return apply(entry, to: group)
     }
 
-    /// Returns `nil` if the entry belongs to another history. The replica is then halted.
+    /// Returns `nil` if the entry belongs to another history. The replica is then halted. An unknown version ends the
+    /// process.
     private func apply(_ entry: RaftEntry, to group: Group) -> AppliedEntry? {
-        guard group.isContinued(by: entry) else {
-            foundSplice(in: group)
+        do throws(VersionError) {
+            guard try group.isContinued(by: entry) else {
+                foundSplice(in: group)
+                return nil
+            }
+        } catch {
+            context.fail(configuration: true, "\(error)")
             return nil
         }
         let applied = group.apply(entry, in: context)

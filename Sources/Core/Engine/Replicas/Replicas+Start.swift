@@ -8,7 +8,11 @@ import SuanpanRaft
 /// again.
 extension Replicas {
     /// Begins the log replay.
-    func start() { log.recover(&context.effects.disk) }
+    func start() {
+        let map = context.map
+        log.activeVersion = map.activeVersion
+        log.recover(&context.effects.disk, requiring: map.requiredVersion)
+    }
 
     func recovered(_ shards: [RecoveredShard]) {
         startAddress = log.syncedAddress

@@ -117,6 +117,9 @@ extension Engine {
         replicas.groups.all.compactMap { $0.raft.clockSkewMicros }.max { $0.magnitude < $1.magnitude }
     }
 
+    /// The version of the last entry that this node's replica has applied; `nil` = it has no replica.
+    package func clusterVersion(of shard: ShardID) -> ClusterVersion? { replicas.groups[shard]?.ledger.clusterVersion }
+
     /// The round-trip time to each connected node, as far as it is known.
     package var roundTrips: [(node: NodeID, span: MonotonicTime.Span)] {
         links.peers.filter(\.isConnected).compactMap { peer in peer.roundTrip.span.map { (node: peer.node, span: $0) } }

@@ -1,3 +1,4 @@
+import SuanpanClearingModel
 import SuanpanWire
 
 /// What a checkpoint contains for one group. The parts stay separate and are written one after the other. Joining them
@@ -7,10 +8,13 @@ package struct CheckpointContent: Sendable {
     package var state: Slab
     /// The memtables, which differ between replicas. Empty for the directory.
     package var index: [Slab]
+    /// The version of the last applied entry.
+    package var version: ClusterVersion
 
-    package init(state: Slab, index: [Slab] = []) {
+    package init(state: Slab, index: [Slab] = [], version: ClusterVersion = .first) {
         self.state = state
         self.index = index
+        self.version = version
     }
 
     /// The sections of a checkpoint file (docs/reference/log.md). The slabs of one section are written one after the

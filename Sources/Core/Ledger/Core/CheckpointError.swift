@@ -4,8 +4,7 @@ import SuanpanWire
 /// Why a checkpoint cannot be used. The replica then needs an earlier checkpoint, or a snapshot from another replica.
 package enum CheckpointError: Error, Hashable, Sendable, CustomStringConvertible {
     case malformed(WireError)
-    /// Another version of the program wrote the checkpoint.
-    case otherSchema(UInt16)
+    case otherVersion(VersionError)
     /// The checkpoint is from another cluster or shard, or from a cluster with another number of shards.
     case foreign
     /// The ledger that wrote the checkpoint keeps another number of closed days than this one.
@@ -16,9 +15,7 @@ package enum CheckpointError: Error, Hashable, Sendable, CustomStringConvertible
     package var description: String {
         switch self {
         case .malformed(let error): "checkpoint: \(error)"
-        case .otherSchema(let schema):
-            "the checkpoint has schema \(schema), this program reads \(EntryHeader.schema): start the node with the "
-                + "program version that wrote it"
+        case .otherVersion(let error): "\(error)"
         case .foreign: "the checkpoint belongs to another cluster or shard"
         case .otherRetention(let kept, let configured):
             "the checkpoint keeps \(kept) closed days, and the file 'map' says \(configured). This number never "
@@ -29,18 +26,19 @@ package enum CheckpointError: Error, Hashable, Sendable, CustomStringConvertible
 }
 
 extension CheckpointError {
-    /// Reads and checks the fields at the start of every state: schema, shard, number of shards, cluster.
+    /// Reads and checks the fields at the start of every state: version, shard, number of shards, cluster.
     static func checkHead(
         _ reader: inout WireReader, shard: ShardID, shardCount: Int, cluster: ClusterID
-    ) throws(CheckpointError) {
-        var schema = UInt16(0)
+    ) throws(CheckpointError) -> ClusterVersion {
+        var version = ClusterVersion.zero
         var isForeign = false
         do throws(WireError) {
-            schema = try reader.u16()
+            version = ClusterVersion(field: try reader.u16())
             let found = (try reader.u16(), try reader.u32(), try reader.u64(), try reader.u64())
             isForeign = found != (shard.rawValue, UInt32(shardCount), cluster.high, cluster.low)
         } catch { throw .malformed(error) }
-        guard schema == EntryHeader.schema else { throw .otherSchema(schema) }
+        if let error = version.error(in: "the state") { throw .otherVersion(error) }
         if isForeign { throw .foreign }
+        return version
     }
 }

@@ -86,7 +86,7 @@ package struct EntryBuilder: ~Copyable {
     ///   - timeShift: see `EntryHeader.timeShift`.
     package mutating func seal(
         ledgerTime: WallTime, firstOrdinal: Ordinal, windows: WindowState, flush: Bool, timeShift: Int64 = 0,
-        horizon: Ordinal = .zero
+        horizon: Ordinal = .zero, version: ClusterVersion = .first
     ) -> Slab {
         defer {
             slab.zeros(EntryHeader.size)
@@ -98,7 +98,7 @@ package struct EntryBuilder: ~Copyable {
         let header = EntryHeader(
             recordCount: recordCount, ledgerTime: ledgerTime, firstOrdinal: firstOrdinal, sectionBytes: sections.count,
             sectionCount: sectionCount, flags: flush ? EntryHeader.flushFlag : 0, windows: windows,
-            timeShift: timeShift, horizon: horizon, factCount: facts.count)
+            timeShift: timeShift, horizon: horizon, factCount: facts.count, version: version)
         slab.overwriteStart { header.encode(into: &$0) }
         sections.bytes.withUnsafeBytes { slab.append($0) }
         facts.withUnsafeBytes { slab.append($0) }
@@ -121,12 +121,18 @@ package struct EntrySequence: Hashable, Sendable {
     /// The horizon of the next entry. The leader raises it only while the open entry has no records, because their
     /// facts depend on it.
     package var horizon: Ordinal
+    /// The version of the next entry. The leader raises it to the map's active version, before it seals an entry.
+    package var version: ClusterVersion
 
-    package init(ledgerTime: WallTime, nextOrdinal: Ordinal, windows: WindowState, horizon: Ordinal = .zero) {
+    package init(
+        ledgerTime: WallTime, nextOrdinal: Ordinal, windows: WindowState, horizon: Ordinal = .zero,
+        version: ClusterVersion = .first
+    ) {
         self.ledgerTime = ledgerTime
         self.nextOrdinal = nextOrdinal
         self.windows = windows
         self.horizon = horizon
+        self.version = version
     }
 
     /// Number of records that can still get an ordinal. No replica could ever apply an entry with more records.
@@ -145,6 +151,6 @@ package struct EntrySequence: Hashable, Sendable {
         nextOrdinal = nextOrdinal + builder.recordCount
         return builder.seal(
             ledgerTime: ledgerTime, firstOrdinal: first, windows: windows, flush: flush, timeShift: timeShift,
-            horizon: horizon)
+            horizon: horizon, version: version)
     }
 }

@@ -7,13 +7,12 @@ import SuanpanWire
 /// 128 bytes each. Then come `sectionCount` sections, which have `sectionBytes` bytes together, and `factCount` facts.
 package struct EntryHeader: Hashable, Sendable {
     package static let size = 64
-    /// The version of the formats of entries, states and memtables. Whoever changes it also changes
-    /// `FileFormat.formatVersion`, so that a node does not start on an old disk.
-    package static let schema: UInt16 = 16
-
     /// This flag is set if the entry closes the open credit batches after its records.
     package static let flushFlag: UInt32 = 1
 
+    /// The rules that apply the entry, and the encoding of the state after it, follow from this version alone. It is at
+    /// least that of the entry before.
+    package var version: ClusterVersion
     package var recordCount: Int
     /// The time that the leader gave the entry. It is later than the time of every earlier entry of the shard.
     package var ledgerTime: WallTime
@@ -34,8 +33,10 @@ package struct EntryHeader: Hashable, Sendable {
 
     package init(
         recordCount: Int, ledgerTime: WallTime, firstOrdinal: Ordinal, sectionBytes: Int, sectionCount: Int,
-        flags: UInt32, windows: WindowState, timeShift: Int64 = 0, horizon: Ordinal = .zero, factCount: Int = 0
+        flags: UInt32, windows: WindowState, timeShift: Int64 = 0, horizon: Ordinal = .zero, factCount: Int = 0,
+        version: ClusterVersion = .first
     ) {
+        self.version = version
         self.recordCount = recordCount
         self.ledgerTime = ledgerTime
         self.firstOrdinal = firstOrdinal
@@ -59,7 +60,7 @@ package struct EntryHeader: Hashable, Sendable {
 
 package enum EntryError: Error, Hashable, Sendable, CustomStringConvertible {
     case truncated(wanted: Int, found: Int)
-    case unsupportedSchema(UInt16)
+    case otherVersion(ClusterVersion)
     case recordSize(UInt16)
     case tooManyRecords(Int)
     case sectionsTooLong(Int)
@@ -78,7 +79,7 @@ package enum EntryError: Error, Hashable, Sendable, CustomStringConvertible {
     package var description: String {
         switch self {
         case .truncated(let wanted, let found): "entry of \(found) bytes ends before byte \(wanted)"
-        case .unsupportedSchema(let schema): "entry schema \(schema); this version reads \(EntryHeader.schema)"
+        case .otherVersion(let version): "\(VersionError(version, of: "the entry"))"
         case .recordSize(let size): "records of \(size) bytes; this version reads \(Instruction.size)"
         case .tooManyRecords(let count): "\(count) records; an entry has at most \(Limits.maximumRecords)"
         case .sectionsTooLong(let bytes): "\(bytes) section bytes; the limit is \(Limits.maximumSectionBytes)"
@@ -104,8 +105,8 @@ extension EntryHeader {
         func load<T: FixedWidthInteger & BitwiseCopyable>(_ offset: Int, _: T.Type) -> T {
             T(littleEndian: payload.loadUnaligned(fromByteOffset: offset, as: T.self))
         }
-        let schema = load(0, UInt16.self)
-        guard schema == Self.schema else { throw .unsupportedSchema(schema) }
+        let version = ClusterVersion(field: load(0, UInt16.self))
+        guard version.isKnown else { throw .otherVersion(version) }
         let recordSize = load(2, UInt16.self)
         guard recordSize == Instruction.size else { throw .recordSize(recordSize) }
         let recordCount = Int(load(4, UInt32.self))
@@ -125,14 +126,15 @@ extension EntryHeader {
         return EntryHeader(
             recordCount: recordCount, ledgerTime: WallTime(load(8, UInt64.self)), firstOrdinal: Ordinal(firstOrdinal),
             sectionBytes: sectionBytes, sectionCount: Int(load(32, UInt32.self)), flags: flags,
-            windows: windows, timeShift: load(48, Int64.self), horizon: Ordinal(horizon), factCount: factCount)
+            windows: windows, timeShift: load(48, Int64.self), horizon: Ordinal(horizon), factCount: factCount,
+            version: version)
     }
 
     /// The header of a payload; `nil` if the payload does not start with a valid header.
     package static func peek(_ payload: UnsafeRawBufferPointer) -> EntryHeader? { try? parse(payload) }
 
     package func encode(into writer: inout some ByteSink & ~Copyable) {
-        writer.u16(Self.schema)
+        writer.u16(UInt16(version.rawValue))
         writer.u16(UInt16(Instruction.size))
         writer.u32(UInt32(recordCount))
         writer.id(ledgerTime)

@@ -22,6 +22,8 @@ extension ShardLedger {
         precondition(
             header.horizon >= horizon && header.horizon.rawValue % UInt64(options.runRecords) == 0,
             "the horizon goes forward, from the start of one memtable to that of another")
+        precondition(header.version >= clusterVersion, "the version never falls")
+        clusterVersion = header.version
         if term.epoch > epoch { begin(term.epoch, in: header.windows.open) }
         horizon = header.horizon
         appliedIndex = index
@@ -74,7 +76,7 @@ extension ShardLedger {
 
 extension ShardLedger {
     private func apply(_ update: DirectoryUpdate) {
-        guard update.after == directoryCursor else {
+        guard update.after == directoryCursor, update.clusterVersion <= clusterVersion else {
             ignored.updates += 1
             return
         }

@@ -4,7 +4,8 @@ extension ShardLedger {
     /// Encodes the state after `appliedIndex`, and the memtables. A restore needs nothing else.
     package func encodeCheckpoint() -> CheckpointContent {
         checkpointedBytes = appliedBytes
-        return CheckpointContent(state: encodeState(), index: memtables.flatMap { $0.encoded() })
+        let index = memtables.flatMap { $0.encoded() }
+        return CheckpointContent(state: encodeState(), index: index, version: clusterVersion)
     }
 
     /// A hash of the whole encoded state. The state has only the digest of the index. Cost: O(state).
@@ -16,7 +17,7 @@ extension ShardLedger {
         let paymentBytes = reservations.count * 145 + products.encodedSize
         let directoryBytes = accounts.count * 128 + blocks.rows.count * 13
         var writer = WireWriter(reserving: 4_096 + directoryBytes + paymentBytes + reportBytes)
-        writer.u16(EntryHeader.schema)
+        writer.u16(UInt16(clusterVersion.rawValue))
         writer.id(shard)
         writer.u32(UInt32(shardCount))
         cluster.encode(into: &writer)

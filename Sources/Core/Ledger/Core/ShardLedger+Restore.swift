@@ -6,7 +6,7 @@ extension ShardLedger {
     func restoreState(_ state: Slab) throws(CheckpointError) -> UInt64 {
         var reader = WireReader(state.bytes)
         defer { withExtendedLifetime(state) {} }
-        try CheckpointError.checkHead(&reader, shard: shard, shardCount: shardCount, cluster: cluster)
+        clusterVersion = try CheckpointError.checkHead(&reader, shard: shard, shardCount: shardCount, cluster: cluster)
         var retained = 0
         var digest = UInt64(0)
         do throws(WireError) {

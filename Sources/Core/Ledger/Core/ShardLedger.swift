@@ -68,6 +68,8 @@ package final class ShardLedger {
     // Position in the log
     package internal(set) var appliedIndex = LogIndex.zero
     package internal(set) var appliedTerm = Term.zero
+    /// The version in the header of the last entry.
+    package internal(set) var clusterVersion = ClusterVersion.first
     package internal(set) var lastLedgerTime = WallTime.zero
     package internal(set) var nextOrdinal = Ordinal.zero
     /// Size of all entries that were ever applied, in bytes.
@@ -176,7 +178,9 @@ package final class ShardLedger {
 
     /// The values from which a new leader continues to count its entries.
     package var sequence: EntrySequence {
-        EntrySequence(ledgerTime: lastLedgerTime, nextOrdinal: nextOrdinal, windows: windowState, horizon: horizon)
+        EntrySequence(
+            ledgerTime: lastLedgerTime, nextOrdinal: nextOrdinal, windows: windowState, horizon: horizon,
+            version: clusterVersion)
     }
 
     /// Whether all replicas take a checkpoint at this log index. `encodeCheckpoint` sets this to false again.

@@ -43,10 +43,14 @@ package struct ShardRestore {
             let digest: UInt64 = try reader.u64()
             left = (try reader.count("slots", atMost: size), try reader.count("refund rows", atMost: size))
             let follows = memtables.last.map { $0.from + size == from && $0.digest == digest }
-            guard try reader.u64() == 0, from <= ledger.nextOrdinal, follows ?? (from <= ledger.horizon) else {
+            let version = ClusterVersion(field: try reader.u64())
+            guard from <= ledger.nextOrdinal, follows ?? (from <= ledger.horizon), version <= ledger.clusterVersion,
+                (version == .zero) == (from + size > ledger.nextOrdinal)
+            else {
                 throw .invalid(field: "memtable", value: from.rawValue)
             }
             memtables.append(Memtable(from: from, digest: digest, ceilings: nil))
+            memtables[memtables.count - 1].version = version
             return true
         }
         let end = min(memtable.from + size, ledger.nextOrdinal)

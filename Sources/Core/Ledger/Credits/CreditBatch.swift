@@ -47,6 +47,8 @@ package struct CreditBatch: Hashable, Sendable {
 
     package let source: ShardID
     package let destination: ShardID
+    /// The version of the entry that closed it. The destination applies the batch only when it has this version too.
+    package let version: ClusterVersion
     package let number: BatchNumber
     /// The entry in the source's log that closed the batch.
     package let sourceIndex: LogIndex
@@ -73,13 +75,14 @@ package struct CreditBatch: Hashable, Sendable {
     package init(
         source: ShardID, destination: ShardID, number: BatchNumber, sourceIndex: LogIndex, sourceTerm: Term,
         directoryVersion: DirectoryVersion, previousHash: UInt64, window: WindowID, completeThrough: WindowID,
-        lines: [CreditLine], key: SipHash
+        lines: [CreditLine], key: SipHash, version: ClusterVersion = .first
     ) {
         precondition(lines.count <= Self.maximumLines, "a batch has at most \(Self.maximumLines) lines")
         var writer = WireWriter(reserving: Self.headerSize + lines.count * CreditLine.size)
         writer.id(source)
         writer.id(destination)
-        writer.u32(UInt32(lines.count))
+        writer.u16(UInt16(lines.count))
+        writer.u16(UInt16(version.rawValue))
         writer.id(number)
         writer.id(sourceIndex)
         writer.id(sourceTerm)
@@ -92,6 +95,7 @@ package struct CreditBatch: Hashable, Sendable {
         hash = key.hash(bytes)
         self.source = source
         self.destination = destination
+        self.version = version
         self.number = number
         self.sourceIndex = sourceIndex
         self.sourceTerm = sourceTerm
@@ -108,7 +112,8 @@ package struct CreditBatch: Hashable, Sendable {
         source = try reader.id()
         destination = try reader.id()
         lineCount = try Self.check(bytes)
-        _ = try reader.u32()
+        _ = try reader.u16()
+        version = ClusterVersion(field: try reader.u16())
         number = try reader.id()
         sourceIndex = try reader.id()
         sourceTerm = try reader.id()
@@ -131,7 +136,10 @@ package struct CreditBatch: Hashable, Sendable {
         guard (1...UInt16(Limits.maximumShards)).contains(destination), destination != source else {
             throw .invalid(field: "destination shard", value: UInt64(destination))
         }
-        let count = try reader.count("credit lines", atMost: maximumLines)
+        let count = Int(try reader.u16())
+        guard count <= maximumLines else { throw .invalid(field: "credit lines", value: UInt64(count)) }
+        let version = try reader.u16()
+        try reader.check(ClusterVersion(field: version).isKnown, "version of a credit batch", version)
         let number = try reader.u64()
         guard BatchNumber(number).count > 0, number >> 63 == 0 else {
             throw .invalid(field: "batch number", value: number)

@@ -53,6 +53,8 @@ package enum BatchAdmission: Hashable, Sendable {
     /// This shard must first know that this window is open. Otherwise a participant could pay with money of a
     /// window that is settled later than its payments.
     case waitsForWindow(WindowID)
+    /// This shard must first have an entry of this version.
+    case waitsForVersion(ClusterVersion)
     /// The batch does not continue the stream. Log the batch, so that every replica halts the stream.
     case mismatch
     case halted(StreamHalt)

@@ -105,6 +105,7 @@ extension ShardLedger {
         if batch.number <= cursor.number { return .alreadyApplied }
         guard batch.directoryVersion <= directoryVersion else { return .waitsForDirectory(batch.directoryVersion) }
         guard batch.window <= windowState.open else { return .waitsForWindow(batch.window) }
+        guard batch.version <= clusterVersion else { return .waitsForVersion(batch.version) }
         return .apply
     }
 }
@@ -119,7 +120,8 @@ extension ShardLedger {
         case .mismatch:
             incoming[source].halt = .mismatch
             return
-        case .alreadyApplied, .notYet, .otherEpoch, .waitsForDirectory, .waitsForWindow, .halted, .wrongDestination:
+        case .alreadyApplied, .notYet, .otherEpoch, .waitsForDirectory, .waitsForWindow, .waitsForVersion, .halted,
+            .wrongDestination:
             ignored.batches += 1
             return
         }
@@ -225,7 +227,8 @@ extension ShardLedger {
         let batch = CreditBatch(
             source: shard, destination: ShardID(UInt16(destination)), number: last.number.next,
             sourceIndex: appliedIndex, sourceTerm: appliedTerm, directoryVersion: directoryCursor,
-            previousHash: last.hash, window: window, completeThrough: completeThrough, lines: lines, key: hashKey)
+            previousHash: last.hash, window: window, completeThrough: completeThrough, lines: lines, key: hashKey,
+            version: clusterVersion)
         outgoing[destination].last = batch.cursor
         outgoing[destination].unconfirmed.append(batch)
         mix(batch.hash)

@@ -25,6 +25,8 @@ extension DirectoryLedger {
         }
         precondition(index > appliedIndex && term >= appliedTerm, "entries are applied in log order")
         precondition(view.header.ledgerTime > lastLedgerTime, "ledger time goes forward")
+        precondition(view.header.version >= clusterVersion, "the version never falls")
+        clusterVersion = view.header.version
         if term.epoch > appliedTerm.epoch {
             recallsAfter = lastKeptVersion
             version = .start(of: term.epoch)

@@ -12,6 +12,7 @@ extension DirectoryLedger {
         var page = DirectoryUpdate(
             after: cursor, through: cursor, newest: version, calendar: calendar, secret: secret, participants: [],
             permissions: [])
+        page.clusterVersion = clusterVersion
         var bytes = DirectoryUpdate.headerSize
         let first = history.partitionPoint { $0.version <= cursor }
         for change in history[first...] where isCurrent(change) {
@@ -40,13 +41,13 @@ extension DirectoryLedger {
     /// The content of a checkpoint. The directory has no transaction index, so the state is everything.
     package func encodeCheckpoint() -> CheckpointContent {
         checkpointedBytes = appliedBytes
-        return CheckpointContent(state: encodeState())
+        return CheckpointContent(state: encodeState(), version: clusterVersion)
     }
 
     /// Encodes the state. The directory's items are in order of version, so the bytes are the same after a restore.
     package func encodeState() -> Slab {
         var writer = WireWriter(reserving: 128 + history.count * 48)
-        writer.u16(EntryHeader.schema)
+        writer.u16(UInt16(clusterVersion.rawValue))
         writer.id(ShardID.directory)
         writer.u32(0)
         cluster.encode(into: &writer)
@@ -87,7 +88,7 @@ extension DirectoryLedger {
     ) throws(CheckpointError) {
         var reader = WireReader(state.bytes)
         defer { withExtendedLifetime(state) {} }
-        try CheckpointError.checkHead(&reader, shard: .directory, shardCount: 0, cluster: cluster)
+        let written = try CheckpointError.checkHead(&reader, shard: .directory, shardCount: 0, cluster: cluster)
         do throws(WireError) {
             let index: LogIndex = try reader.id()
             let term: Term = try reader.id()
@@ -99,6 +100,7 @@ extension DirectoryLedger {
             self.init(
                 cluster: cluster, calendar: try ClearingCalendar(decoding: &reader),
                 maximumParticipants: maximumParticipants, options: options)
+            clusterVersion = written
             appliedIndex = index
             appliedTerm = term
             lastLedgerTime = time

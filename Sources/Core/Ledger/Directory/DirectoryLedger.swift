@@ -20,6 +20,8 @@ package final class DirectoryLedger {
 
     package internal(set) var appliedIndex = LogIndex.zero
     package internal(set) var appliedTerm = Term.zero
+    /// The version in the header of the last entry.
+    package internal(set) var clusterVersion = ClusterVersion.first
     package internal(set) var lastLedgerTime = WallTime.zero
     /// Version of the last change.
     package internal(set) var version = DirectoryVersion.zero
@@ -70,7 +72,7 @@ package final class DirectoryLedger {
 
     /// The values from which a new leader continues to count its entries.
     package var sequence: EntrySequence {
-        EntrySequence(ledgerTime: lastLedgerTime, nextOrdinal: .zero, windows: .first)
+        EntrySequence(ledgerTime: lastLedgerTime, nextOrdinal: .zero, windows: .first, version: clusterVersion)
     }
 
     package var checkpointDue: Bool { options.isCheckpointDue(after: appliedBytes, last: checkpointedBytes) }

@@ -57,12 +57,14 @@ package struct Versioned<Record: WireValue & Hashable>: WireValue, Hashable {
 /// everything up to its cursor only when the cursor has reached the `newest` of every page before. This also holds if
 /// the pages come from several nodes, of which some are behind.
 package struct DirectoryUpdate: WireStruct, Hashable {
-    static let headerSize = 64
+    static let headerSize = 65
     /// Size of a participant, a permission and a row of blocks in bytes, each with its version.
     static let participantSize = 8 + 19
     static let permissionSize = 8 + 52
     static let blockSize = 8 + 17
 
+    /// The version of the directory's last entry. A shard applies the page only when it has this version too.
+    package var clusterVersion = ClusterVersion.first
     package var after: DirectoryVersion
     package var through: DirectoryVersion
     /// The version of the directory from which the page was made.
@@ -98,6 +100,8 @@ package struct DirectoryUpdate: WireStruct, Hashable {
         permissions: [])
 
     package mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
+        try coder.field(&clusterVersion)
+        try coder.check(clusterVersion.isKnown, "version of a directory page", clusterVersion.rawValue)
         try coder.field(&after)
         try coder.field(&through)
         try coder.field(&newest)

@@ -14,6 +14,8 @@ package final class Memtable {
     /// The digest of the index: the sum over the slots and rows of all earlier memtables, and with this one too.
     package let startDigest: UInt64
     package private(set) var digest: UInt64
+    /// The version of the entry with its last record, and so of its sorted runs. 0 while the memtable is open.
+    package internal(set) var version = ClusterVersion.zero
     /// The ceilings of the open days as they were at `from`. `nil` after a restore.
     let ceilings: [BusinessDay: Ceilings]?
 
@@ -97,7 +99,7 @@ package final class Memtable {
         head.u64(startDigest)
         head.u32(UInt32(slots.reduce(0) { $0 + $1.count } / MemoryLayout<IndexSlot>.size))
         head.u32(UInt32(rows.count))
-        head.u64(0)
+        head.u64(UInt64(version.rawValue))
         return [Slab(head.bytes)] + slots + items(.refunds)
     }
 }

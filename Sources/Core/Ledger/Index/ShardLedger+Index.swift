@@ -53,6 +53,7 @@ extension ShardLedger {
 
     /// Begins the next memtable, after the last record of the one before.
     func beginMemtable(at ordinal: Ordinal) {
+        memtables[memtables.count - 1].version = clusterVersion
         let ceilings = Dictionary(uniqueKeysWithValues: days.map { ($0.day, $0.ceilings.copy()) })
         memtables.append(Memtable(from: ordinal, digest: memtables[memtables.count - 1].digest, ceilings: ceilings))
     }

@@ -28,11 +28,13 @@ struct CheckpointHeader {
 
     var info: CheckpointInfo
     var sections: [Section]
+    /// The version of the state.
+    var version: ClusterVersion
 
     func encoded(cluster: ClusterID) -> Slab {
         var writer = WireWriter(reserving: Self.bytes)
         writer.u64(FileFormat.checkpointMagic)
-        writer.u32(FileFormat.formatVersion)
+        writer.u32(UInt32(version.rawValue))
         writer.u32(UInt32(info.shard.rawValue))
         writer.cluster(cluster)
         writer.id(info.index)
@@ -58,7 +60,8 @@ struct CheckpointHeader {
 }
 
 extension CheckpointHeader {
-    init(info: CheckpointInfo, content: [[Slab]]) {
+    init(info: CheckpointInfo, content: [[Slab]], version: ClusterVersion) {
+        self.version = version
         self.info = info
         sections = Self.layout(content.map { UInt64($0.reduce(0) { $0 + $1.count }) })
         for (at, slabs) in content.enumerated() {
@@ -66,13 +69,21 @@ extension CheckpointHeader {
         }
     }
 
+    /// The version of a header, also an unknown one; `nil` if the header is damaged.
+    static func version(in bytes: UnsafeRawBufferPointer) -> ClusterVersion? {
+        guard bytes.count == Self.bytes, FileFormat.load(bytes, 0, UInt64.self) == FileFormat.checkpointMagic,
+            FileFormat.isIntact(bytes)
+        else { return nil }
+        return FileFormat.version(in: bytes)
+    }
+
     /// Reads a header. Returns `nil` if the header is damaged or belongs to another checkpoint.
     init?(_ bytes: UnsafeRawBufferPointer, cluster: ClusterID, shard: ShardID, index: LogIndex) {
-        guard bytes.count == Self.bytes, FileFormat.load(bytes, 0, UInt64.self) == FileFormat.checkpointMagic,
-            FileFormat.isIntact(bytes), FileFormat.load(bytes, 8, UInt32.self) == FileFormat.formatVersion,
+        guard let version = Self.version(in: bytes), version.isKnown,
             FileFormat.load(bytes, 12, UInt32.self) == UInt32(shard.rawValue), ClusterID(bytes, 16) == cluster,
             FileFormat.load(bytes, 32, UInt64.self) == index.rawValue
         else { return nil }
+        self.version = version
         let count = Int(FileFormat.load(bytes, 56, UInt32.self))
         let membershipLength = Int(FileFormat.load(bytes, 60, UInt32.self))
         guard count <= Self.maximumSections, membershipLength <= Self.chainOffset - Self.membershipOffset else {

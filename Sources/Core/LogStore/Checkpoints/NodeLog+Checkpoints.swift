@@ -124,11 +124,11 @@ extension NodeLog {
     /// Turns the complete snapshot into a checkpoint. Ends with the event `.checkpointDurable` or
     /// `.checkpointFailed`.
     /// - Precondition: as for `writeCheckpoint`.
-    package mutating func finishSnapshot(at head: SnapshotHead, ops: inout [DiskOperation]) {
+    package mutating func finishSnapshot(at head: SnapshotHead, version: ClusterVersion, ops: inout [DiskOperation]) {
         defer { disk.drain(to: &ops) }
         guard let snapshot, snapshot.hasAllBytes else { preconditionFailure("the end of no snapshot, or of a part") }
         self.snapshot = nil
-        logs[slot(snapshot.shard)].checkpoints.complete(snapshot, at: head, &disk)
+        logs[slot(snapshot.shard)].checkpoints.complete(snapshot, at: head, version: version, &disk)
     }
 
     /// Gives up the unfinished snapshot, and removes its file.

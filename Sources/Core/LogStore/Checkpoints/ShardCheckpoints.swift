@@ -72,7 +72,7 @@ struct ShardCheckpoints {
     mutating func write(_ content: CheckpointContent, at head: SnapshotHead, _ disk: inout DiskRequests) {
         let info = info(at: head, isSnapshot: false)
         let file = FileName.checkpointTemporary(shard)
-        let header = CheckpointHeader(info: info, content: content.sections)
+        let header = CheckpointHeader(info: info, content: content.sections, version: content.version)
         disk.emit(.open(file, create: true), .background, .checkpointStep(shard))
         begin(header, in: file, &disk)
         for (section, slabs) in zip(header.sections, content.sections) where section.length > 0 {
@@ -87,9 +87,11 @@ struct ShardCheckpoints {
     }
 
     /// Turns a completely received snapshot into a checkpoint.
-    mutating func complete(_ snapshot: IncomingSnapshot, at head: SnapshotHead, _ disk: inout DiskRequests) {
+    mutating func complete(
+        _ snapshot: IncomingSnapshot, at head: SnapshotHead, version: ClusterVersion, _ disk: inout DiskRequests
+    ) {
         let info = info(at: head, isSnapshot: true)
-        begin(CheckpointHeader(info: info, sections: snapshot.sections), in: snapshot.file, &disk)
+        begin(CheckpointHeader(info: info, sections: snapshot.sections, version: version), in: snapshot.file, &disk)
         disk.emit(.sync(snapshot.file), .background, .checkpointWritten(shard))
     }
 

@@ -6,8 +6,9 @@ import SuanpanWire
 ///
 /// ```
 /// list of files ──▶ identity ──▶ headers of spare and checkpoints ──▶ segments, oldest first (SegmentReader)
-///               ──▶ memberships that are not in memory yet ──▶ `events`, and the log continues from the other values
+///               ──▶ memberships that are not in memory yet ──▶ temporary files are removed ──▶ `events`
 /// ```
+/// It changes nothing until it has read every header, because a file may be of a version that it does not know.
 final class LogReplay {
     private enum Step {
         case listing
@@ -16,6 +17,7 @@ final class LogReplay {
         case checkpointHeader
         case segment
         case memberships
+        case cleaning
     }
 
     /// The events for the owner: first the damage, then the shards. The log sends them once it takes appends. `nil`
@@ -32,6 +34,8 @@ final class LogReplay {
     /// The number of the last batch, and the highest generation that any file names.
     private(set) var lastBatch: UInt64 = 0
     private(set) var highestGeneration: UInt64 = 0
+    /// The version in `identity`.
+    private(set) var requiredVersion = ClusterVersion.first
     /// Whether `identity` has given the highest generation.
     private var isGenerationKnown = false
 
@@ -41,6 +45,7 @@ final class LogReplay {
     /// The files that log replay still has to read, in order. The first of them is being read now.
     private var checkpointFiles: [(shard: ShardID, index: LogIndex, size: UInt64)] = []
     private var segmentFiles: [(number: UInt64, size: Int)] = []
+    private var temporaryFiles: [FileName] = []
     private var reader: SegmentReader?
     private var memberships: [(slot: Int, found: FoundMembership)] = []
     private var damages: [LogEvent] = []
@@ -69,11 +74,12 @@ final class LogReplay {
             bytes = nil
         }
         switch step {
-        case .listing: if case .names(let files) = result { takeList(files, &disk) }
+        case .listing: if case .names(let files) = result { try takeList(files, &disk) }
         case .identity: try takeIdentity(bytes ?? .empty, &disk)
-        case .spareHeader: takeSpare(bytes ?? .empty, &disk)
-        case .checkpointHeader: takeCheckpoint(bytes ?? .empty, &disk)
+        case .spareHeader: try takeSpare(bytes ?? .empty, &disk)
+        case .checkpointHeader: try takeCheckpoint(bytes ?? .empty, &disk)
         case .segment: if let content = try reader?.take(bytes, &disk) { takeSegment(content, &disk) }
+        case .cleaning: finish()
         case .memberships:
             let (slot, found) = memberships.removeFirst()
             let isIntact =
@@ -88,16 +94,16 @@ final class LogReplay {
         disk.emit(.read(file, offset: UInt64(offset), count: count), .read, .recovery)
     }
 
-    private func takeList(_ files: [FileEntry], _ disk: inout DiskRequests) {
+    private func takeList(_ files: [FileEntry], _ disk: inout DiskRequests) throws(RecoveryError) {
         for file in files {
             switch file.name {
             case .segment(let number): segmentFiles.append((number, Int(file.size)))
             case .checkpoint(let shard, let index):
                 if slots[shard] != nil { checkpointFiles.append((shard, index, file.size)) }
             case .spareSegment: spareSize = Int(file.size)
-            case .checkpointTemporary, .snapshotIncoming, .identityTemporary:
-                disk.emit(.remove(file.name), .read, .ignore)
-            case .identity, .map, .mapTemporary, .epoch, .run, .runTemporary: break
+            case .checkpointTemporary, .snapshotIncoming, .identityTemporary: temporaryFiles.append(file.name)
+            case .run(let name): try RecoveryError.check(name.version, of: file.name)
+            case .identity, .map, .mapTemporary, .epoch, .runTemporary: break
             }
         }
         segmentFiles.sort { $0.number < $1.number }
@@ -116,6 +122,7 @@ final class LogReplay {
             if header.number > 0, segmentFiles.isEmpty { throw .segmentsMissing(owner.replica.incarnation) }
             highestGeneration = header.number
             isGenerationKnown = true
+            requiredVersion = header.version
         }
         readSpare(&disk)
     }
@@ -125,8 +132,9 @@ final class LogReplay {
         read(.spareHeader, .spareSegment, count: FileHeader.bytes, &disk)
     }
 
-    private func takeSpare(_ bytes: Slab, _ disk: inout DiskRequests) {
+    private func takeSpare(_ bytes: Slab, _ disk: inout DiskRequests) throws(RecoveryError) {
         let header = FileHeader(bytes.bytes, magic: FileFormat.segmentMagic)
+        try RecoveryError.check(header?.version, of: .spareSegment)
         if let header, header.owner == owner, header.size <= spareSize ?? 0 { spare = header }
         readCheckpoint(&disk)
     }
@@ -138,8 +146,9 @@ final class LogReplay {
         read(.checkpointHeader, .checkpoint(shard, index), count: CheckpointHeader.bytes, &disk)
     }
 
-    private func takeCheckpoint(_ bytes: Slab, _ disk: inout DiskRequests) {
+    private func takeCheckpoint(_ bytes: Slab, _ disk: inout DiskRequests) throws(RecoveryError) {
         let (shard, index, size) = checkpointFiles.removeFirst()
+        try RecoveryError.check(CheckpointHeader.version(in: bytes.bytes), of: .checkpoint(shard, index))
         if let header = CheckpointHeader(bytes.bytes, cluster: owner.cluster, shard: shard, index: index),
             header.sections.allSatisfy({ $0.offset + $0.length <= size }), let slot = slots[shard]
         {
@@ -197,6 +206,7 @@ final class LogReplay {
         case .batches(let resolution, let generation):
             if reader.isNewest {
                 active = ActiveSegment(number: number, size: reader.size, resolution, shards: shards.map(\.shard))
+                active.version = reader.version
                 ending = LogEnding(reader, resolution, spare: spare)
             }
             for item in resolution.items { replay(item, segment: number) }
@@ -244,10 +254,18 @@ final class LogReplay {
     }
 
     private func readMembership(_ disk: inout DiskRequests) {
-        guard let (_, found) = memberships.first else { return finish() }
+        guard let (_, found) = memberships.first else { return removeTemporaryFiles(&disk) }
         read(
             .memberships, .segment(found.segment), offset: Int(found.header.payloadOffset),
             count: Int(found.header.payloadLength), &disk)
+    }
+
+    private func removeTemporaryFiles(_ disk: inout DiskRequests) {
+        guard !temporaryFiles.isEmpty else { return finish() }
+        step = .cleaning
+        for file in temporaryFiles { disk.emit(.remove(file), .read, .ignore) }
+        // Other lanes may use these names only afterwards. The operations of a lane complete in order.
+        disk.emit(.close(.identity), .read, .recovery)
     }
 
     private func finish() {

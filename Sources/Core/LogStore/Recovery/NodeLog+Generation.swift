@@ -1,3 +1,4 @@
+import SuanpanClearingModel
 import SuanpanFileFormats
 import SuanpanWire
 
@@ -28,9 +29,11 @@ extension NodeLog {
     var hasFailed: Bool { if case .failed = phase { true } else { false } }
 
     /// Starts log replay, which ends with the event `.recovered` or `.recoveryFailed`.
-    package mutating func recover(_ ops: inout [DiskOperation]) {
+    /// - Parameter version: `identity` has at least this version before anything is appended.
+    package mutating func recover(_ ops: inout [DiskOperation], requiring version: ClusterVersion = .first) {
         defer { disk.drain(to: &ops) }
         guard case .closed = phase else { preconditionFailure("recovered twice") }
+        requiredVersion = version
         phase = .reading(LogReplay(owner: owner, shards: shards, slots: slots, segments: segments, &disk))
     }
 
@@ -47,12 +50,13 @@ extension NodeLog {
 
     private mutating func continueLog(from replay: LogReplay, _ events: [LogEvent]) {
         phase = .opening(events)
+        requiredVersion = max(requiredVersion, replay.requiredVersion)
         logs = replay.shards.map { ShardLog($0) }
         segments = replay.segments
         active = replay.active
         active.ending = replay.ending
         switch active.ending {
-        case .sealed(let size): if size == spare.size { spare.adopt() }
+        case .sealed(let size): if size == spare.size, let header = replay.spare { spare.adopt(header) }
         // A spare with a later number shows the loss too.
         case .lost(let next) where replay.spare?.number == next: break
         case .open, .short, .lost: disk.emit(.remove(.spareSegment), .background, .ignore)
@@ -68,9 +72,20 @@ extension NodeLog {
         }
     }
 
+    /// Raises the version in `identity`, so that older programs no longer start. Call it until it returns `true`, which
+    /// means that this is durable.
+    package mutating func require(_ version: ClusterVersion, _ ops: inout [DiskOperation]) -> Bool {
+        defer { disk.drain(to: &ops) }
+        if version > requiredVersion, isRunning, !space.isFull {
+            requiredVersion = version
+            writeIdentity(then: .versionSaved(version))
+        }
+        return version <= durableVersion
+    }
+
     mutating func writeIdentity(then waiter: DiskRequests.Waiter = .identityNamed) {
         let file = FileName.identityTemporary
-        let identity = Slab(owner.identityFile(generation: batches.generation))
+        let identity = Slab(owner.identityFile(generation: batches.generation, version: requiredVersion))
         disk.emit(.open(file, create: true), .write, .logWrite)
         disk.emit(.write(file, offset: 0, [identity]), .write, .logWrite)
         disk.emit(.sync(file), .write, .logWrite)
@@ -79,6 +94,7 @@ extension NodeLog {
     }
 
     mutating func identityNamed() {
+        durableVersion = requiredVersion
         if active.ending == .short {
             disk.emit(.preallocate(.segment(active.number), bytes: UInt64(active.size)), .write, .logWrite)
             segments.note(fileSize: active.size, of: active.number)

@@ -36,6 +36,8 @@ struct SegmentReader {
     /// of the next segment shows where the batches of this segment end.
     private(set) var isTableDamaged = false
     private var isHeaderDamaged = true
+    private var headerVersion: ClusterVersion?
+    var version: ClusterVersion { headerVersion ?? scan.batches.first?.header.version ?? .first }
 
     var number: UInt64 { scan.number }
     /// The size that the file should have, and the one that it really has.
@@ -117,6 +119,7 @@ struct SegmentReader {
             // segment can still be used, because each batch contains its own address.
             isHeaderDamaged = header.number != number
             if !isHeaderDamaged { scan.size = header.size }
+            headerVersion = isHeaderDamaged ? nil : header.version
         }
         read(.tableFooter, offset: size - TableFooter.size, count: TableFooter.size, &disk)
     }

@@ -170,7 +170,7 @@ package final class RunSet {
         isChanged = false
         select(digests: Dictionary(uniqueKeysWithValues: memtables.map { ($0.from, $0.startDigest) }))
         unwritten = memtables.dropLast().map {
-            ($0, RunName(kind, shard, $0.from..<$0.from + runRecords, digest: $0.digest))
+            ($0, RunName(kind, shard, $0.from..<$0.from + runRecords, digest: $0.digest, version: $0.version))
         }
         .filter { _, name in gaps.contains { $0.overlaps(name.ordinals) } }
         findGroups()
@@ -303,7 +303,7 @@ package final class RunSet {
         guard disk.mergedBytes + bytes < room else { return nil }
         builds[level].bytes = bytes
         disk.mergedBytes += bytes
-        let name = RunName(kind, shard, group[0].name.from..<last.to, digest: last.digest)
+        let name = RunName(kind, shard, group[0].name.from..<last.to, digest: last.digest, version: last.version)
         return build(
             name, startDigest: headers[0].startDigest, capacity: headers.reduce(0) { $0 + $1.count },
             from: MergeSource(group, disk: disk))

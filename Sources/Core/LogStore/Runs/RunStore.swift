@@ -12,7 +12,8 @@ import SuanpanWire
 ///  a peer's name ──▶ RunRepair ◀┘
 /// ```
 package final class RunStore {
-    /// Sizes and limits of sorted runs. Tests use smaller ones. All replicas of a shard need the same values.
+    /// Sizes and limits of sorted runs. Tests use smaller ones. All replicas of a shard need the same values, so
+    /// other `Limits` need a new cluster version, and hold only for the runs that have it in their names.
     package struct Options: Hashable, Sendable {
         package var fanIn = Limits.runFanIn
         package var levels = Limits.runLevels

@@ -8,6 +8,8 @@ struct ActiveSegment {
     /// The number of the segment, or 0 if there is no segment yet.
     private(set) var number: UInt64 = 0
     private(set) var size = 0
+    /// The version in its header. Its batches and its table have the same, whatever the versions of their entries are.
+    var version = ClusterVersion.first
     /// The offset of the next batch.
     private(set) var end = 0
     /// The flags of the next batch, if this batch has to begin with an opening. Otherwise 0.
@@ -68,7 +70,7 @@ struct ActiveSegment {
         var writer = WireWriter(reserving: size - offset)
         writer.zeros(tableStart - summary.count - offset)
         for part in [summary, table.bytes] { part.withUnsafeBytes { writer.raw($0) } }
-        footer.encode(into: &writer)
+        footer.encode(into: &writer, version: version)
         return (Slab(writer.bytes), offset)
     }
 }

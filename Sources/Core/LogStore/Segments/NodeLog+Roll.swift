@@ -46,6 +46,7 @@ extension NodeLog {
         roll = .none
         let isFirst = active.number == 0
         active = ActiveSegment(number: active.successor, size: options.segmentBytes)
+        active.version = spare.version
         segments.open(active.number, size: active.size)
         if isFirst { return writeIdentity() }
         active.opening = WriteBatchHeader.segmentOpeningFlag
@@ -55,8 +56,10 @@ extension NodeLog {
     }
 
     mutating func prepareSpare() {
-        spare.prepare(
-            FileHeader(magic: FileFormat.segmentMagic, owner: owner, number: active.successor, size: spare.size), &disk)
+        let header = FileHeader(
+            magic: FileFormat.segmentMagic, version: activeVersion, owner: owner, number: active.successor,
+            size: spare.size)
+        spare.prepare(header, &disk)
     }
 
     /// Continues to fill the spare segment with zeros, if the zeros are behind. Only one piece is in flight at a time,

@@ -1,3 +1,4 @@
+import SuanpanClearingModel
 import SuanpanFileFormats
 import SuanpanWire
 
@@ -20,6 +21,8 @@ struct SpareSegment {
     static let lead = 4 * pieceBytes
 
     let size: Int
+    /// The version in the header of the file that was prepared last.
+    private(set) var version = ClusterVersion.first
     private var state = State.none
     /// The zeros are written up to this offset.
     private var filled = 0
@@ -40,6 +43,7 @@ struct SpareSegment {
     mutating func prepare(_ header: FileHeader, _ disk: inout DiskRequests) {
         guard state == .none || state == .failed else { return }
         state = .preparing
+        version = header.version
         disk.emit(.open(.spareSegment, create: true), .background, .spareStep(isLast: false))
         disk.emit(.preallocate(.spareSegment, bytes: UInt64(size)), .background, .spareStep(isLast: false))
         disk.emit(.write(.spareSegment, offset: 0, [Slab(header.encoded())]), .background, .spareStep(isLast: false))
@@ -48,7 +52,8 @@ struct SpareSegment {
     }
 
     /// Takes the file that an earlier process has prepared.
-    mutating func adopt() {
+    mutating func adopt(_ header: FileHeader) {
+        version = header.version
         state = .ready
         filled = FileHeader.bytes
     }
@@ -96,7 +101,8 @@ struct SpareSegment {
 
     /// Turns the file into the segment with this number.
     mutating func become(_ segment: UInt64, _ disk: inout DiskRequests) {
-        self = SpareSegment(size: size)
+        state = .none
+        filled = 0
         disk.emit(.rename(from: .spareSegment, to: .segment(segment)), .write, .logWrite)
         disk.emit(.syncDirectory, .write, .segmentNamed)
     }

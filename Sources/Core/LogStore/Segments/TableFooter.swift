@@ -17,10 +17,10 @@ struct TableFooter {
     var flags: UInt32
     var tableChecksum: UInt32
 
-    func encode(into writer: inout WireWriter) {
+    func encode(into writer: inout WireWriter, version: ClusterVersion) {
         let start = writer.count
         writer.u64(FileFormat.tableMagic)
-        writer.u32(FileFormat.formatVersion)
+        writer.u32(UInt32(version.rawValue))
         writer.u32(UInt32(recordCount))
         writer.cluster(cluster)
         writer.u64(segment)

@@ -68,6 +68,7 @@ extension NodeLog {
         let length = FileFormat.aligned(WriteBatchHeader.size + records.count * RecordHeader.size + payloadBytes)
         let address = active.address
         var batch = batches.next(flags: flags, at: address, length: length, recordCount: records.count)
+        batch.version = active.version
         // The first slab will contain the headers. They are filled in below.
         var slabs = [Slab.empty]
         slabs.reserveCapacity(records.count + 1)

@@ -1,3 +1,4 @@
+import SuanpanClearingModel
 import SuanpanFileFormats
 import SuanpanWire
 
@@ -25,6 +26,8 @@ struct WriteBatchHeader {
     /// The shards that have log records in the batch, and the shards that have hard states in the batch.
     var shards: ShardSet
     var hardShards: ShardSet
+    /// The version of its segment.
+    var version = ClusterVersion.first
 
     var generation: UInt64 { number >> 40 }
     var end: Int { address.offset + length }
@@ -32,7 +35,7 @@ struct WriteBatchHeader {
     func encode(into writer: inout some ByteSink & ~Copyable, owner: NodeIdentity) {
         let start = writer.count
         writer.u32(FileFormat.batchMagic)
-        writer.u16(FileFormat.version)
+        writer.u16(UInt16(version.rawValue))
         writer.u16(flags)
         owner.encode(into: &writer)
         writer.id(address)
@@ -54,9 +57,11 @@ extension WriteBatchHeader {
     init?(_ bytes: UnsafeRawBufferPointer, at address: LogAddress, segmentBytes: Int, owner: NodeIdentity) {
         guard bytes.count >= Self.size, FileFormat.load(bytes, 0, UInt32.self) == FileFormat.batchMagic,
             FileFormat.isIntact(FileFormat.slice(bytes, 0, Self.size)),
-            FileFormat.load(bytes, 4, UInt16.self) == FileFormat.version,
             NodeIdentity(bytes, 8) == owner, FileFormat.load(bytes, 32, UInt64.self) == address.rawValue
         else { return nil }
+        version = ClusterVersion(field: FileFormat.load(bytes, 4, UInt16.self))
+        // A scan may find a header that a client has forged in a payment. So an unknown version must not stop the node.
+        guard version.isKnown else { return nil }
         flags = FileFormat.load(bytes, 6)
         self.address = address
         number = FileFormat.load(bytes, 40)

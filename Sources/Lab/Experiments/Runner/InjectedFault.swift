@@ -55,6 +55,11 @@ struct InjectedFault {
     /// Whether what the fault has stopped cannot work yet. A node on an empty disk has no vote until it is refilled.
     var lasts: Bool { record.end == nil || [.wipe, .bank].contains(record.kind) && record.caughtUp == nil }
 
+    /// The nodes that still have the process that they had before the fault.
+    func unreplaced(among children: [ChildStatus]) -> [NodeID] {
+        processes.filter { old in children.contains { $0.pid == old.pid && $0.isRunning } }.compactMap(\.node)
+    }
+
     // MARK: - Evidence that the fault was there
 
     /// Call this just before the fault ends.

@@ -65,6 +65,7 @@ extension Run {
         let names = step.nodes
         if !names.isEmpty { step.evidence.append("\(names.named) \(step.kind == .addNode ? "joined" : "left")") }
         if step.kind == .recover { step.evidence.append("a new epoch began, and its difference was settled") }
+        if step.kind == .upgrade { step.evidence.append("the new version is active") }
         if moved > 0 { step.evidence.append("\(moved.counted("replica")) moved") }
         for index in record.nodes.indices
         where step.kind == .decommission && step.nodes.contains(record.nodes[index].id) {

@@ -88,6 +88,10 @@ extension Run {
         if let inside = active.insideGateways, try await isAtWork(inside, position) { return }
         let isRestart = fault.kind == .restart
         if isRestart, fault.end == nil, try await !supervisor.faults().contains(where: { $0.number == active.number }) {
+            let left = faults[position].unreplaced(among: try await supervisor.children())
+            if let program = active.program, !left.isEmpty {
+                record.failures.append("fault \(fault.number) did not restart \(left.named) with \(program)")
+            }
             return noteEnd(position)
         }
         // A restart waits for each of its nodes.

@@ -52,6 +52,9 @@ struct RunningChange {
         case .rebalance:
             work = { try await Self.carryOut(.rebalance(true), workspace, $0) }
             text = "rebalance"
+        case .upgrade:
+            work = { try await Self.carryOut(.upgrade, workspace, $0) }
+            text = "upgrade"
         case .recover(let fromBackup):
             work = { try await Self.recover(workspace, from: fromBackup ? testbed.backup : nil, $0) }
             text = fromBackup ? "restore" : "recovery"
@@ -84,6 +87,9 @@ struct RunningChange {
     private static func carryOut(_ change: MapChange, _ workspace: Workspace, _ shared: Shared) async throws -> Int {
         let editor = try MapEditor(workspace.admin)
         let plan = try await editor.begin(change)
+        if change == .upgrade, plan.before.activeVersion == plan.preview.end.requiredVersion {
+            throw Failure(.experiment, "no node knows a newer version: there is nothing to upgrade")
+        }
         shared.state.withLock { $0.added = plan.added }
         var best = 0.0
         let after = try await editor.watch(plan) { progress in

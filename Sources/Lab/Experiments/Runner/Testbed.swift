@@ -85,6 +85,11 @@ package struct Testbed: Sendable {
                     try await owner.value
                     throw CancellationError()
                 }
+                for case .restart(_, let later) in scenario.steps.map(\.fault) {
+                    _ = try await workspace.checked(program: later)
+                }
+                let first = try await workspace.checked(program: scenario.cluster?.program)
+                try workspace.install(first, for: workspace.state().nodes.map { .node($0.id) })
                 // A node with a part of a core starts slowly, above all beside other programs.
                 let timeout = Duration.seconds(cpus == nil ? 30 : 120)
                 try await supervisor.up(caps: .ample, timeout: timeout)

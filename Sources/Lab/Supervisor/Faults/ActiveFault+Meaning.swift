@@ -15,7 +15,10 @@ extension ActiveFault {
         case .pause(let target): self.init(.pause, .pause, "pause", of: try target.nodes(in: status))
         case .powerOff(let target): self.init(.powerOff, .powerOff, "power-off", of: try target.nodes(in: status))
         case .wipe(let target): self.init(.wipe, .wipe, "wipe", of: try target.nodes(in: status))
-        case .restart(let target): self.init(.restart, .restart, "restart", of: try target.nodes(in: status))
+        case .restart(let target, let program):
+            self.init(.restart, .restart, "restart", of: try target.nodes(in: status))
+            self.program = program
+            if let program { text += " with \(program)" }
         case .bank(nil):
             let names = Set(children.filter { $0.hasPrefix("bank-") } + [Child.banks().name]).sorted()
             self.init(kind: .bank, nodes: [], text: "outage of all banks", action: .kill, holds: names)
@@ -39,7 +42,7 @@ extension ActiveFault {
             self.init(kind: fault.kind, nodes: [], text: text, insideGateways: inside)
         // The experiment changes the day itself.
         case .day: self.init(kind: .day, nodes: [], text: "change of the business day")
-        case .addNode, .decommission, .rebalance, .recover:
+        case .addNode, .decommission, .rebalance, .recover, .upgrade:
             throw .usage("'\(fault.kind.rawValue)' cannot be healed: type 'suanpan cluster \(fault.kind.rawValue)'")
         case .partition(.clients(let target)):
             let links = try FaultyLinks(.clients(target), in: status)

@@ -35,6 +35,8 @@ package struct ActiveFault: Codable, Hashable, Sendable {
     var bank: ParticipantID?
     var stopsCentralBank = false
     package var insideGateways: GatewayFault?
+    /// The program that a restart installs.
+    package var program: String?
 
     /// The banks that the process of all banks leaves out.
     var banks: [ParticipantID] { action == nil ? bank.map { [$0] } ?? [] : [] }

@@ -17,6 +17,8 @@ package enum MapChange: Hashable, Sendable {
     case deadAfter(seconds: UInt32)
     /// The last step of `Admin.readdress`.
     case readdress([TopologyNode])
+    /// To the highest cluster version that this program or any node knows.
+    case upgrade
 }
 
 /// A change of the map, and what will follow from it. Nothing has been done yet.
@@ -58,6 +60,7 @@ package struct GrowthPlan: Sendable {
                 throw Failure(.mapChangeRefused, "another command has cancelled the decommission of \(left.named)")
             }
             return left.isEmpty
+        case .upgrade(let version): return map.activeVersion >= version
         case .rebalance(true): return isBalanced
         case .rebalance(false), .keep, .deadAfter, .readdress: return true
         }
@@ -76,6 +79,7 @@ extension MapEdit {
         case .rebalance(true): map.wantsRebalance || (try? census.applying(self).preview.moves.isEmpty) == true
         case .rebalance(false): !map.wantsRebalance
         case .deadAfter(let seconds): map.deadAfterSeconds == seconds
+        case .upgrade(let version): map.requiredVersion >= version
         }
     }
 }

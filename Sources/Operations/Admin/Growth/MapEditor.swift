@@ -49,7 +49,9 @@ package struct MapEditor: Sendable {
         // During an election, a decommission would seem to have no end.
         var census = try await census()
         try await waitUntil(every: .milliseconds(200), for: .seconds(3)) {
-            if census.map.topology.placements.allSatisfy({ census.leader(of: $0.shard) != nil }) { return true }
+            let areLed = census.map.topology.placements.allSatisfy { census.leader(of: $0.shard) != nil }
+            // A node that has just restarted has not reported yet.
+            if areLed, change != .upgrade || census.nodesWithoutMap.isEmpty { return true }
             census = try await self.census()
             return false
         }
@@ -81,6 +83,9 @@ package struct MapEditor: Sendable {
             edit = .rebalance(isWanted)
             if map.wantsRebalance == isWanted { return plan(edit) }
         case .deadAfter(let seconds): edit = .deadAfter(seconds: seconds)
+        case .upgrade:
+            edit = .upgrade(census.reports.map(\.highestVersion).reduce(.highest, max))
+            if edit.isContained(in: census) { return plan(edit) }
         case .readdress(let nodes):
             edit = .readdress(nodes)
             if edit.isContained(in: census) { return plan(edit) }
@@ -213,6 +218,9 @@ package struct MapEditor: Sendable {
                     if let absent = plan.added.first(where: { census.report(of: $0.id) == nil }) {
                         now.blockers = ["node \(absent.id) has not joined yet"]
                         now.secondsLeft = nil
+                    }
+                    if plan.change == .upgrade, case let late = census.nodesWithoutMap, !late.isEmpty {
+                        now.blockers = ["the new map is not stored yet on \(late.named)"]
                     }
                     report(now)
                 }

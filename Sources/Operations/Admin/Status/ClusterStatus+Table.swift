@@ -1,3 +1,4 @@
+import SuanpanClearingModel
 import SuanpanCommandSupport
 import SuanpanText
 import SuanpanWire
@@ -21,6 +22,7 @@ extension ClusterStatus {
         }
         let place = isElsewhere == true ? ["address"] : ["admin", "pid"]
         var states = (everyShard ? [] : shardStates) + (changes?.rows ?? [])
+        if let versionText { states.append(["version", versionText.shortened(to: 60)]) }
         if let backup {
             let age = backup.ageSeconds.map { "\(Int($0.rounded()).timeText) old" } ?? "incomplete or stopped"
             states.append(["backup", "\(age), in \(backup.place)".shortened(to: 60)])
@@ -37,6 +39,20 @@ extension ClusterStatus {
         return health.text(in: workspace) + "\n"
             + Table(siteHeader + place + ["state", "leads"], rows: nodeRows).text + "\n"
             + (everyShard ? shardRows.text : "") + Table(rows: states).text.naming(workspace: workspace.explicitPath)
+    }
+
+    /// The active cluster version, and how far an upgrade has come.
+    private var versionText: String? {
+        let all = nodes.compactMap(\.versions)
+        guard let active = all.map(\.active).max(), let highest = all.map(\.highest).max() else { return nil }
+        if let required = all.map(\.required).max(), required > active {
+            return "\(active), upgrading to \(required): suanpan cluster upgrade"
+        }
+        guard highest > active else { return "\(active)" }
+        let old = nodes.filter { $0.versions?.highest != highest }.map(\.id)
+        return old.isEmpty
+            ? "\(active), ready for \(highest): suanpan cluster upgrade"
+            : "\(active); not ready for \(highest): \(old.named)"
     }
 
     private var shardRows: Table {

@@ -51,6 +51,8 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
         package var catchingUp: [ShardID]?
         /// Why the node has sent no status, if its state does not say it.
         package var why: String?
+        /// `nil` for a node that does not respond.
+        package var versions: NodeStatus.Versions?
     }
 
     package struct NotVoting: Codable, Hashable, Sendable {
@@ -224,7 +226,10 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
                 why: error?.state == nodeState && nodeState != .stopped && error != .timeout ? error?.description : nil)
         }
         let lags = lags(groups, reports: reports)
-        for index in nodes.indices { nodes[index].lag = lags[nodes[index].id] }
+        for (index, node) in nodes.enumerated() {
+            nodes[index].lag = lags[node.id]
+            nodes[index].versions = reports.first { NodeID($0.node) == node.id }?.versions
+        }
         var status = ClusterStatus(nodes: nodes, shards: Array(groups.dropFirst()), directory: groups[0])
         if processes == nil { status.isElsewhere = true }
         status.backup = reports.backup

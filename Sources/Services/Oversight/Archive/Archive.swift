@@ -67,7 +67,7 @@ package struct Archive: Sendable {
             return files.status(file)?.changed ?? .zero >= .microseconds(since.rawValue)
         }
         for window in WindowID(1).through(progress.checked) where isInScope(ArchiveFolder.manifest(window)) {
-            guard let manifest = try? files.load(Manifest.self, from: ArchiveFolder.manifest(window)) else {
+            guard let manifest = try files.intactManifest(of: window) else {
                 let isKnown = known.contains { ($0.first...$0.last).contains(window) }
                 if !isKnown { gaps.add(window, "the manifest is missing or damaged") }
                 continue

@@ -70,8 +70,19 @@ struct ArchiveFolder: Sendable {
     /// `nil` = there is no such file.
     func load<Value: Decodable>(_ type: Value.Type, from name: String) throws -> Value? {
         guard status(name) != nil else { return nil }
-        if let value = try? JSON.decode(type, from: try read(name)) { return value }
+        let bytes = (try? read(name)) ?? []
+        try (type as? any VersionedJSON.Type)?.requireKnownVersion(of: bytes, at: self[name])
+        if let value = try? JSON.decode(type, from: bytes) { return value }
         throw Failure(.archive, "\(self[name]) is unreadable or damaged: restore it from a backup")
+    }
+
+    /// `nil` if the window's manifest is missing or damaged. Throws if it needs a newer program.
+    func intactManifest(of window: WindowID) throws -> Manifest? {
+        do {
+            return try load(Manifest.self, from: Self.manifest(window))
+        } catch let failure as Failure where failure.code == .archive {
+            return nil
+        }
     }
 
     func write(_ bytes: [UInt8], to name: String) throws { try FileStore.write(bytes, to: self[name], mode: 0o666) }

@@ -1,11 +1,12 @@
 import FoundationEssentials
 import Glibc
 import SuanpanClearingModel
+import SuanpanCommandSupport
 import SuanpanDigests
 import SuanpanText
 
 /// The files of a complete window. It is written last, so a window is complete exactly if it has one.
-struct Manifest: Codable {
+struct Manifest: VersionedJSON {
     struct File: Codable {
         /// The file's path, relative to the archive's folder.
         var path: String
@@ -20,6 +21,9 @@ struct Manifest: Codable {
         }
     }
 
+    static let knownVersion = ExportProgress.knownVersion
+
+    var version = knownVersion
     var window: WindowID
     /// The number of rows in the parts.
     var outcomes: Int
@@ -64,7 +68,11 @@ extension [Gap] {
 }
 
 /// How far the export has come: the file `cursor`.
-struct ExportProgress: Codable {
+struct ExportProgress: VersionedJSON {
+    /// The version of all files of the archive.
+    static let knownVersion = 1
+
+    var version = knownVersion
     /// The text of a `FeedCursor`. All outcomes before it are in parts.
     var cursor: String
     /// Each window up to this one has a manifest or a gap.

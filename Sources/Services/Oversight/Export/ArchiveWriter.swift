@@ -43,8 +43,9 @@ package final class ArchiveWriter: Sendable {
         guard flock(lock, LOCK_EX | LOCK_NB) == 0 else {
             throw Failure(.archive, "another exporter writes to \(path): stop it, or give another --archive")
         }
+        let progress = try folder.load(ExportProgress.self, from: "cursor")
         try? folder.remove("staging")
-        guard let progress = try folder.load(ExportProgress.self, from: "cursor") else {
+        guard let progress else {
             try await create()
             return
         }

@@ -68,6 +68,10 @@ final class BackupFolder: NumberedFiles {
             findings.unchecked("\(path) is no backup, or its files 'map-…' are missing")
             return nil
         }
+        if let error = newest.requiredVersion.error(in: path) {
+            findings.unchecked("\(error)")
+            return nil
+        }
         topology = newest.topology
         founding = newest.founding
         self.findings = findings
@@ -148,9 +152,10 @@ final class BackupFolder: NumberedFiles {
             let kind = try reader.take(UInt8.self)
             let shard = try reader.take(UInt16.self)
             // The first ordinal, the end of the ordinals, and the digest.
-            let numbers = try [15, 15, 20].map { digits throws(DecodeError) in
+            var numbers = try [15, 15, 20].map { digits throws(DecodeError) in
                 try reader.take(UInt64.self).zeroPadded(digits)
             }
+            numbers.insert("\(ClusterVersion(try reader.take()))", at: 2)
             let parts = [kind == 1 ? "ids" : "refunds", shard.zeroPadded(5)] + numbers
             base.runs.append(parts.joined(separator: "-") + ".run")
         }
@@ -177,9 +182,7 @@ final class BackupFolder: NumberedFiles {
             guard !bytes.isEmpty, bytes.little(0, UInt64.self) == 0x314B_4142_4E41_5553,
                 bytes.little(40 + length, UInt32.self) == bytes.slice(0, 40 + length).crc()
             else { return findings.problem("\(path) is damaged: take it from a copy") }
-            guard bytes.little(8, UInt32.self) == fileVersion else {
-                return findings.unchecked("\(path) has another format: use the program version that wrote it")
-            }
+            if let error = bytes.fileVersion.error(in: path) { return findings.unchecked("\(error)") }
             if let owner, owner != (bytes.cluster(16), bytes.little(32, UInt64.self)) {
                 return findings.problem("\(path) belongs to another cluster, or to another founding: move it away")
             }

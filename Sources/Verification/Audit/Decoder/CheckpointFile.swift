@@ -22,7 +22,7 @@ struct CheckpointFile {
     /// Reads the first block of a checkpoint. `nil` if it is damaged or belongs to another cluster.
     init?(_ bytes: UnsafeRawBufferPointer, of node: NodeID, _ path: String, _ cluster: ClusterID) {
         guard bytes.count == 4_096, bytes.little(0, UInt64.self) == 0x504B_434E_4150_5553,
-            bytes.little(8, UInt32.self) == fileVersion, bytes.cluster(16) == cluster,
+            bytes.fileVersion.isKnown, bytes.cluster(16) == cluster,
             bytes.little(4_092, UInt32.self) == bytes.slice(0, 4_092).crc(),
             (1...8).contains(bytes.little(56, UInt32.self))
         else { return nil }

@@ -183,6 +183,7 @@ extension ByteReader {
 
 /// One page of the directory, as a shard logged it.
 struct DirectoryPage {
+    var clusterVersion: ClusterVersion
     var after: UInt64
     var through: UInt64
     /// The version of the directory when the page was made.
@@ -193,6 +194,7 @@ struct DirectoryPage {
 
     init(_ body: UnsafeRawBufferPointer) throws(DecodeError) {
         var reader = ByteReader(body)
+        clusterVersion = ClusterVersion(try reader.take())
         after = try reader.take()
         through = try reader.take()
         newest = try reader.take()

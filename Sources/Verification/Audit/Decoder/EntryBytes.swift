@@ -3,10 +3,9 @@ import SuanpanClearingModel
 /// The first 64 bytes of a data entry's payload (docs/reference/entries.md, "Header").
 struct EntryHead {
     static let size = 64
-    /// The schema version of entries, and also of ledger states.
-    static let schema: UInt16 = 16
     static let recordSize = 128
 
+    var version: ClusterVersion
     var records: Int
     var ledgerTime: UInt64
     var firstOrdinal: UInt64
@@ -24,9 +23,10 @@ struct EntryHead {
     /// Checks the header against the length of the payload and against all limits.
     init(_ payload: UnsafeRawBufferPointer) throws(DecodeError) {
         guard payload.count >= Self.size else { throw DecodeError("\(payload.count) bytes are too short for an entry") }
-        let schema: UInt16 = payload.little(0)
-        guard schema == Self.schema, payload.little(2, UInt16.self) == 128 else {
-            throw DecodeError("schema \(schema) with records of \(payload.little(2, UInt16.self)) bytes")
+        version = ClusterVersion(field: payload.little(0, UInt16.self))
+        if let error = version.error(in: "the entry") { throw DecodeError("\(error)") }
+        guard payload.little(2, UInt16.self) == 128 else {
+            throw DecodeError("records of \(payload.little(2, UInt16.self)) bytes")
         }
         records = Int(payload.little(4, UInt32.self))
         guard records <= Limits.maximumRecords else { throw DecodeError("\(records) records") }
@@ -133,6 +133,7 @@ struct BatchBytes {
 
     var source: Int
     var destination: Int
+    var version: ClusterVersion
     var cursor: StreamCursor
     var directoryVersion: UInt64
     var previousHash: UInt64
@@ -150,7 +151,11 @@ struct BatchBytes {
         var reader = ByteReader(body)
         source = Int(try reader.take(UInt16.self))
         destination = Int(try reader.take(UInt16.self))
-        let lines = try reader.count("a batch's lines", atMost: Self.maximumLines)
+        let lines = Int(try reader.take(UInt16.self))
+        version = ClusterVersion(field: try reader.take(UInt16.self))
+        guard lines <= Self.maximumLines, version.isKnown else {
+            throw DecodeError("a batch of version \(version) with \(lines) lines")
+        }
         cursor = StreamCursor(
             number: try reader.take(), sourceIndex: try reader.take(), sourceTerm: try reader.take(),
             hash: key.hash(body))
@@ -179,9 +184,10 @@ struct BatchBytes {
     /// The bytes of a batch that the source closes, as little-endian words.
     static func encode(
         source: Int, destination: Int, cursor: StreamCursor, directoryVersion: UInt64, previousHash: UInt64,
-        window: WindowID, completeThrough: WindowID, rows: [CreditRow]
+        window: WindowID, completeThrough: WindowID, rows: [CreditRow], version: ClusterVersion
     ) -> [UInt64] {
-        let head = UInt64(source) | UInt64(destination) << 16 | UInt64(rows.count) << 32
+        let shards = UInt64(source) | UInt64(destination) << 16
+        let head = shards | UInt64(rows.count) << 32 | UInt64(version.rawValue) << 48
         let windows = UInt64(window.rawValue) | UInt64(completeThrough.rawValue) << 32
         var words = [
             head, cursor.number, cursor.sourceIndex, cursor.sourceTerm, directoryVersion, previousHash, windows,

@@ -14,10 +14,10 @@ struct LogPosition: Comparable, CustomStringConvertible {
     var description: String { "segment \(segment), offset \(offset)" }
 }
 
-/// The version in the first block of every file.
-let fileVersion: UInt32 = 13
-
 extension UnsafeRawBufferPointer {
+    /// The version in a file's header.
+    var fileVersion: ClusterVersion { ClusterVersion(field: little(8, UInt32.self)) }
+
     /// Whether these bytes begin with an undamaged header of 64 bytes of this kind.
     fileprivate func hasHeader(_ magic: UInt64) -> Bool {
         count >= 64 && little(0, UInt64.self) == magic && little(60, UInt32.self) == slice(0, 60).crc()
@@ -32,11 +32,11 @@ struct FileHeader {
     var replica: ReplicaID
     /// The number of the segment.
     var number: UInt64
-    var version: UInt32
+    var version: ClusterVersion
 
     private init?(_ bytes: UnsafeRawBufferPointer, _ magic: UInt64) {
         guard bytes.hasHeader(magic) else { return nil }
-        version = bytes.little(8)
+        version = bytes.fileVersion
         cluster = bytes.cluster(16)
         replica = bytes.replica(32)
         number = bytes.little(40)
@@ -44,7 +44,7 @@ struct FileHeader {
 
     init?(segment bytes: UnsafeRawBufferPointer) {
         self.init(bytes, 0x4745_534E_4150_5553)
-        guard version == fileVersion, bytes.little(12, UInt32.self) == 4_096 else { return nil }
+        guard bytes.little(12, UInt32.self) == 4_096 else { return nil }
     }
 
     /// Reads the first of the two blocks that is undamaged, whatever its version is.
@@ -63,7 +63,7 @@ struct SegmentFooter {
     var tableCRC: UInt32
 
     init?(_ bytes: UnsafeRawBufferPointer, cluster: ClusterID, number: UInt64) {
-        guard bytes.hasHeader(0x4C42_544E_4150_5553), bytes.little(8, UInt32.self) == fileVersion,
+        guard bytes.hasHeader(0x4C42_544E_4150_5553), bytes.fileVersion.isKnown,
             bytes.cluster(16) == cluster, bytes.little(32, UInt64.self) == number
         else { return nil }
         records = Int(bytes.little(12, UInt32.self))
@@ -92,7 +92,8 @@ struct WriteBatchHeader {
     /// `nil` unless the header is valid at this address in every respect.
     init?(_ bytes: UnsafeRawBufferPointer, at place: LogPosition, cluster: ClusterID, replica: ReplicaID, fileSize: Int)
     {
-        guard bytes.count >= Self.size, bytes.little(0, UInt32.self) == 0x4752_5053, bytes.little(4, UInt16.self) == 1,
+        guard bytes.count >= Self.size, bytes.little(0, UInt32.self) == 0x4752_5053,
+            ClusterVersion(field: bytes.little(4, UInt16.self)).isKnown,
             bytes.little(32, UInt64.self) == place.raw, bytes.cluster(8) == cluster, bytes.replica(24) == replica,
             bytes.little(188, UInt32.self) == bytes.slice(0, 188).crc()
         else { return nil }

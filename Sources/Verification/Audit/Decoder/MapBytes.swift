@@ -4,6 +4,7 @@ import SuanpanClearingModel
 struct MapBytes {
     var number: UInt64
     var founding: UInt64
+    var requiredVersion: ClusterVersion
     /// The topology without its nodes. It has the first placements, because they give the directory its room for
     /// participants.
     var topology: ClusterTopology
@@ -31,7 +32,8 @@ struct MapBytes {
         }
         number = try reader.take()
         founding = try reader.take()
-        _ = try reader.take(13, "the settings of the map")
+        requiredVersion = ClusterVersion(try reader.take())
+        _ = try reader.take(14, "the settings of the map")
         let cluster = try reader.take(16, "a cluster id").cluster(0)
         let calendar = try reader.calendar()
         try list(of: 8, texts: 4)
@@ -83,7 +85,7 @@ struct MapBytes {
         let size = file.count / 2
         for half in [file.slice(0, size), file.slice(size, size)] where size >= 24 {
             let length = Int(half.little(16, UInt32.self))
-            guard half.little(0, UInt64.self) == 0x3150_414D_4E41_5553, half.little(8, UInt32.self) == fileVersion,
+            guard half.little(0, UInt64.self) == 0x3150_414D_4E41_5553, half.fileVersion.isKnown,
                 length <= size - 24, half.little(20 + length, UInt32.self) == half.slice(0, 20 + length).crc(),
                 let map = try? MapBytes(half.slice(20, length))
             else { continue }

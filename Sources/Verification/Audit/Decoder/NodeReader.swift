@@ -77,10 +77,9 @@ final class NodeReader: NumberedFiles {
             note("\(directory) contains no log")
             return false
         }
-        guard found.version == fileVersion else {
-            findings.unchecked(
-                "node \(node): \(directory) has format version \(found.version), this program reads \(fileVersion): "
-                    + "use the program version that wrote it")
+        let versions = [found, segments.last.flatMap(header(ofSegment:))].compactMap { $0?.version }
+        if let error = versions.max()?.error(in: directory) {
+            findings.unchecked("node \(node): \(error)")
             return false
         }
         guard found.cluster == cluster, found.replica.node == node else {

@@ -16,14 +16,14 @@ struct RunName {
     init?(_ text: String) {
         let parts = text.dropLast(4).split(separator: "-")
         let numbers = parts.dropFirst().compactMap { UInt64($0) }
-        guard text.hasSuffix(".run"), parts.count == 5, numbers.count == 4, ["ids", "refunds"].contains(parts[0]),
-            numbers[1] < numbers[2], numbers[2] <= 1 << 48
+        guard text.hasSuffix(".run"), parts.count == 6, numbers.count == 5, ["ids", "refunds"].contains(parts[0]),
+            numbers[1] < numbers[2], numbers[2] <= 1 << 48, ClusterVersion(field: numbers[3]).isKnown
         else { return nil }
         self.text = text
         hasSlots = parts[0] == "ids"
         shard = Int(clamping: numbers[0])
         ordinals = numbers[1]..<numbers[2]
-        digest = numbers[3]
+        digest = numbers[4]
     }
 
     /// What a reading of a file has found.

@@ -108,7 +108,8 @@ extension ShardModel {
         var cursor = StreamCursor(number: last.number + 1, sourceIndex: index, sourceTerm: term, hash: 0)
         let bytes = BatchBytes.encode(
             source: shard, destination: destination, cursor: cursor, directoryVersion: directoryCursor,
-            previousHash: last.hash, window: window, completeThrough: completeThrough, rows: rows)
+            previousHash: last.hash, window: window, completeThrough: completeThrough, rows: rows,
+            version: clusterVersion)
         cursor.hash = bytes.withUnsafeBytes { key.hash($0) }
         outgoing[destination].last = cursor
         outgoing[destination].unconfirmed.append(Unconfirmed(cursor: cursor, rows: rows))

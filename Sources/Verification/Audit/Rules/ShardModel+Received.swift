@@ -24,6 +24,7 @@ extension ShardModel {
             batch.cursor.sourceTerm >= cursor.sourceTerm
         else { return halt(from: source, "batch \(batch.cursor.name) does not continue batch \(cursor.name)") }
         guard batch.directoryVersion <= directoryVersion, batch.window <= windows.open else { return }
+        guard hasVersion(batch.version, of: "batch \(batch.cursor.name) from shard \(source)") else { return }
         book(batch)
     }
 

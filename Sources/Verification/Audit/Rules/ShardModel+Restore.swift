@@ -35,12 +35,16 @@ extension ByteReader {
             payments: try take())
     }
 
-    /// Reads the first fields of every state: schema, shard, number of shards and cluster.
-    mutating func stateHead(shard: Int, shardCount: Int, cluster: ClusterID) throws(DecodeError) {
+    /// Reads the first fields of every state: version, shard, number of shards and cluster.
+    @discardableResult
+    mutating func stateHead(shard: Int, shardCount: Int, cluster: ClusterID) throws(DecodeError) -> ClusterVersion {
         let head = try take(24, "a state")
-        guard head.little(0, UInt16.self) == EntryHead.schema, Int(head.little(2, UInt16.self)) == shard,
+        let version = ClusterVersion(field: head.little(0, UInt16.self))
+        if let error = version.error(in: "the state") { throw DecodeError("\(error)") }
+        guard Int(head.little(2, UInt16.self)) == shard,
             Int(head.little(4, UInt32.self)) == shardCount, head.cluster(8) == cluster
         else { throw DecodeError("it is not a state of this shard") }
+        return version
     }
 }
 
@@ -48,7 +52,7 @@ extension ShardModel {
     /// Loads a state. The model must not have applied anything before.
     func restore(_ state: UnsafeRawBufferPointer) throws(DecodeError) {
         var reader = ByteReader(state)
-        try reader.stateHead(shard: shard, shardCount: shardCount, cluster: topology.cluster)
+        clusterVersion = try reader.stateHead(shard: shard, shardCount: shardCount, cluster: topology.cluster)
         index = try reader.take()
         term = try reader.take()
         ledgerTime = try reader.take()

@@ -22,6 +22,12 @@ extension ShardModel {
         }
     }
 
+    /// Whether the shard may apply a section of this version. If not, its leader should have waited.
+    func hasVersion(_ version: ClusterVersion, of section: @autoclosure () -> String) -> Bool {
+        if version > clusterVersion { problem("it has version \(clusterVersion), and \(section()) has \(version)") }
+        return version <= clusterVersion
+    }
+
     // MARK: - Days
 
     private func openDay(_ day: UInt16) {
@@ -44,7 +50,7 @@ extension ShardModel {
     // MARK: - Directory
 
     private func apply(_ page: DirectoryPage) {
-        guard page.after == directoryCursor else { return }
+        guard page.after == directoryCursor, hasVersion(page.clusterVersion, of: "a directory page") else { return }
         if let fault = directory.fault(in: page) {
             problem("the directory page (\(page.after), \(page.through)] is not what the directory decided: \(fault)")
         }

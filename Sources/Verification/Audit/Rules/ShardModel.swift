@@ -126,6 +126,8 @@ final class ShardModel {
     var directoryCursor: UInt64 = 0
     var directoryVersion: UInt64 = 0
     var newestVersion: UInt64 = 0
+    /// The version of the last entry. All rules follow it.
+    var clusterVersion = ClusterVersion.first
     var accountRows = RowMap()
     let accounts = Column<Account>()
     var onePermissions = RowMap()
@@ -211,6 +213,8 @@ final class ShardModel {
         let head = try EntryHead(payload)
         self.index = index
         self.term = term
+        if head.version < clusterVersion { problem("its version falls from \(clusterVersion) to \(head.version)") }
+        clusterVersion = head.version
         if Term(term).epoch > epoch { begin(Term(term).epoch, with: head) }
         if head.ledgerTime <= ledgerTime { problem("ledger time \(head.ledgerTime) does not continue \(ledgerTime)") }
         if head.firstOrdinal != nextOrdinal {

@@ -188,6 +188,8 @@ extension WorldParameters {
     private mutating func slowDownLookUps() {
         rate = max(rate, 100)
         runRecords = 8
+        // Every eight records then cost at least four syncs. A slower disk would be overloaded without any fault.
+        syncLatency = min(syncLatency, UInt64(500_000 / rate))
         horizonDelay = .milliseconds(0)
         addFaults("look-up", 6...12, of: [.slowReads])
     }

@@ -55,7 +55,7 @@ final class DirectoryLeader: NodePart {
         var builder = EntryBuilder()
         let isAdded = builder.add(context.configuration.secret)
         precondition(isAdded, "an empty entry has room for a secret")
-        let payload = sequence.seal(&builder, wall: wall, flush: false)
+        let payload = seal(&builder)
         if case .accepted = replicas.propose(payload, in: group) { hasProposedSecret = true }
     }
 
@@ -80,12 +80,12 @@ final class DirectoryLeader: NodePart {
         return ledger.dueCutOff(at: WallTime(ledger.cutOffAt.rawValue + seconds * 1_000_000))
     }
 
-    /// Logs an empty entry if the log `isStale`.
+    /// Logs an empty entry if the log `isStale`, or lacks the active version.
     private func keepLogFresh() {
-        guard group.isReady, !replicas.isDiskFull, context.isStale(sequence.ledgerTime), group.mayPropose(in: context)
-        else { return }
+        let isDue = context.isStale(sequence.ledgerTime) || sequence.version < context.map.activeVersion
+        guard isDue, group.isReady, !replicas.isDiskFull, group.mayPropose(in: context) else { return }
         var builder = EntryBuilder()
-        _ = replicas.propose(sequence.seal(&builder, wall: wall, flush: false), in: group)
+        _ = replicas.propose(seal(&builder), in: group)
     }
 
     /// Counts an acquirer's change of a merchant, and returns why it is kept out of the log; `nil` = it may be logged.
@@ -102,10 +102,15 @@ final class DirectoryLeader: NodePart {
     ///
     /// - Returns: false if this replica is losing its leadership. Then there is no reply.
     func log(_ builder: inout EntryBuilder, reply: ReplyAddress) -> Bool {
-        let payload = sequence.seal(&builder, wall: wall, flush: false)
+        let payload = seal(&builder)
         guard case .accepted(let index, let term) = replicas.propose(payload, in: group) else { return false }
         waiting.append((index, term, reply))
         return true
+    }
+
+    private func seal(_ builder: inout EntryBuilder) -> Slab {
+        sequence.version = max(sequence.version, context.map.activeVersion)
+        return sequence.seal(&builder, wall: wall, flush: false)
     }
 
     /// Sends the result of the command in an entry that was just applied.

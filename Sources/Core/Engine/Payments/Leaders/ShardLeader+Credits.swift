@@ -65,7 +65,7 @@ extension ShardLeader {
             }
             incoming[slot].owesConfirmation = true
             mayOweCredits = true
-        case .apply, .waitsForDirectory, .waitsForWindow, .mismatch:
+        case .apply, .waitsForDirectory, .waitsForWindow, .waitsForVersion, .mismatch:
             guard incoming[slot].waiting.count < Limits.maximumUnconfirmedBatches else { return }
             incoming[slot].staged = batch.cursor
             incoming[slot].waiting.append(batch)
@@ -106,7 +106,7 @@ extension ShardLeader {
         guard isReady else { return }
         mayOweCredits = true
         if !isQuiet { isQuiet = isAtRest(exchange.windows) }
-        if owesTime() { isQuiet = false }
+        if owesTime() || owesVersion { isQuiet = false }
         // On a full disk, timeouts wait like credits and markers. Many thousands of them may be due.
         if !replicas.isDiskFull { endOverdue() }
         pullDirectory(newest)

@@ -59,7 +59,9 @@ extension ShardLeader {
             lastFlush = now
         }
         while let marker = waitingMarkers.first, open.builder.add(marker) { waitingMarkers.removeFirst() }
-        if let update = waitingUpdate, open.builder.add(update) { waitingUpdate = nil }
+        if let update = waitingUpdate, update.clusterVersion <= nextVersion, open.builder.add(update) {
+            waitingUpdate = nil
+        }
         // Confirmations are not urgent, because this shard only uses them to forget batches. So they wait until there
         // is another reason to write an entry. They become urgent when credits cannot leave because too many batches
         // are unconfirmed.
@@ -77,7 +79,8 @@ extension ShardLeader {
         // Credits must not count before their window is open here too. Otherwise a participant could spend money in one
         // window that it gets in the next one. The entry will name the windows that this node knows, or newer ones.
         for source in 1..<incoming.count {
-            while let batch = incoming[source].waiting.first, batch.directoryVersion <= ledger.directoryVersion,
+            while let batch = incoming[source].waiting.first, batch.version <= nextVersion,
+                batch.directoryVersion <= ledger.directoryVersion,
                 batch.window <= exchange.windows.open, open.builder.add(batch)
             {
                 incoming[source].waiting.removeFirst()
@@ -87,6 +90,7 @@ extension ShardLeader {
 
     /// Stamps and seals the open entry. The leader proposes the entry as soon as the pipeline has room.
     func close() {
+        sequence.version = nextVersion
         sequence.windows.raise(to: exchange.windows)
         let requests = open.requests
         let records = open.records

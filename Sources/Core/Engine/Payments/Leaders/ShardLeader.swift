@@ -102,12 +102,16 @@ final class ShardLeader: NodePart {
             }
     }
 
-    /// Whether the last entry of this leader names older windows than these, or has an older epoch. Then another entry
-    /// is due, also without payments: windows close and are settled, and epochs begin, only when an entry is applied.
+    /// Whether the last entry of this leader names older windows than these, or has an older epoch or version. Then
+    /// another entry is due, also without payments: each of these changes only when an entry is applied.
     func isBehind(_ newest: WindowState) -> Bool {
-        sequence.windows.open < newest.open || sequence.windows.settled < newest.settled
+        sequence.windows.open < newest.open || sequence.windows.settled < newest.settled || owesVersion
             || ledger.epoch < group.raft.term.epoch && proposed.isEmpty && closed.isEmpty
     }
+
+    /// The version of the next entry. An earlier leader may have had a newer map than this node.
+    var nextVersion: ClusterVersion { max(sequence.version, context.map.activeVersion) }
+    var owesVersion: Bool { sequence.version < nextVersion }
 
     // MARK: Applied entries
 
@@ -179,7 +183,8 @@ final class ShardLeader: NodePart {
         mayOweCredits = true
         sequence = EntrySequence(
             ledgerTime: sequence.ledgerTime, nextOrdinal: ledger.nextOrdinal + queuedRecords,
-            windows: proposed.last?.entry.windows ?? ledger.windowState, horizon: sequence.horizon)
+            windows: proposed.last?.entry.windows ?? ledger.windowState, horizon: sequence.horizon,
+            version: proposed.isEmpty ? ledger.clusterVersion : sequence.version)
         waitingUpdate = nil
         waitingMarkers = []
         directoryPull = nil

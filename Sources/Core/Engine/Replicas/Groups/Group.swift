@@ -148,12 +148,19 @@ final class Group {
     }
 
     /// Whether the header of the next entry fits the ledger. One of another history usually does not.
-    func isContinued(by entry: RaftEntry) -> Bool {
-        guard entry.kind == .data, let header = EntryHeader.peek(entry.payload.bytes) else { return true }
-        guard let ledger = clearing?.ledger else { return header.ledgerTime > lastLedgerTime }
+    func isContinued(by entry: RaftEntry) throws(VersionError) -> Bool {
+        guard entry.kind == .data else { return true }
+        let header: EntryHeader
+        do throws(EntryError) { header = try EntryHeader.parse(entry.payload.bytes) } catch {
+            guard case .otherVersion(let version) = error else { return true }
+            throw VersionError(version, of: "entry \(entry.index) of shard \(shard)")
+        }
+        guard let ledger = clearing?.ledger else {
+            return header.ledgerTime > lastLedgerTime && header.version >= self.ledger.clusterVersion
+        }
         return header.ledgerTime > ledger.lastLedgerTime && header.firstOrdinal == ledger.nextOrdinal
             && header.horizon >= ledger.horizon && header.windows.open >= ledger.windowState.open
-            && header.windows.settled >= ledger.windowState.settled
+            && header.windows.settled >= ledger.windowState.settled && header.version >= ledger.clusterVersion
     }
 
     func apply(_ entry: RaftEntry, in context: NodeContext) -> AppliedEntry {
@@ -225,10 +232,18 @@ final class Group {
 enum GroupLedger {
     case clearing(ShardLedger)
     case directory(DirectoryLedger)
+
+    var clusterVersion: ClusterVersion {
+        switch self {
+        case .clearing(let ledger): ledger.clusterVersion
+        case .directory(let ledger): ledger.clusterVersion
+        }
+    }
 }
 
 /// What the ledgers of payments and of the directory have in common.
 protocol ReplicatedLedger {
+    var clusterVersion: ClusterVersion { get }
     /// The directory version that the ledger has applied completely.
     var directoryVersion: DirectoryVersion { get }
     var windowState: WindowState { get }

@@ -1,0 +1,54 @@
+import Glibc
+import SuanpanClearingModel
+import SuanpanCommandSupport
+import SuanpanWorkspace
+import Subprocess
+import SystemPackage
+
+/// Lets nodes and gateways run other builds than their supervisor, for an upgrade.
+extension Workspace {
+    /// The key of the program for nodes that are added later.
+    private static let newNodes = "new-nodes"
+
+    /// Returns the absolute path of a program that can run this cluster. Call it before any process is stopped.
+    package func checked(program: String?) async throws -> String? {
+        guard let program else { return nil }
+        guard let resolved = realpath(program, nil) else {
+            throw Failure.configuration("there is no program \(program): give the path of a build of suanpan")
+        }
+        let path = String(cString: resolved)
+        free(resolved)
+        let result = try? await Subprocess.run(
+            .path(FilePath(path)), arguments: ["cluster", "known-version"], output: .string(limit: 16))
+        let printed: String = result?.standardOutput ?? ""
+        guard let known = UInt8(printed.prefix { !$0.isNewline }).map({ ClusterVersion($0) }) else {
+            throw Failure.configuration("\(path) does not run, or is no build of suanpan. Nothing was changed")
+        }
+        guard let map = try storedMaps().first?.map else { return path }
+        guard map.requiredVersion <= known, known <= map.activeVersion.next else {
+            let why = known < map.requiredVersion ? "an upgrade is final" : "upgrade by one version at a time"
+            throw Failure.configuration(
+                "\(path) knows cluster version \(known), and the cluster has \(map.requiredVersion): \(why). "
+                    + "Nothing was changed")
+        }
+        return path
+    }
+
+    /// These children run a checked program from their next start on. `nil` changes nothing.
+    package func install(_ program: String?, for children: [Child]) throws(Failure) {
+        guard let program else { return }
+        try update { state in
+            var programs = state.programs ?? [:]
+            for child in children { programs[child.name] = program }
+            let isOnAll = state.nodes.allSatisfy { programs[Child.node($0.id).name] == program }
+            if isOnAll { programs[Self.newNodes] = program }
+            state.programs = programs
+        }
+    }
+
+    /// `nil` = the child runs the supervisor's program.
+    func program(of child: Child) throws(Failure) -> String? {
+        let programs = try state().programs ?? [:]
+        return programs[child.name] ?? (child.node == nil ? nil : programs[Self.newNodes])
+    }
+}
