@@ -244,6 +244,24 @@ struct BackupTests {
         #expect(problems == [])
     }
 
+    @Test("the scrub after a finding also reads the files that were written since")
+    func damageInTwoTicks() throws {
+        let follower = try follower()
+        run(follower)
+        files.files[try #require(names("map").last)]![20] ^= 1
+        follower.tick()
+        let old = names("log")
+        try runs.fill(3)
+        for call in follower.calls(now: cluster.now) {
+            follower.heard(call, send(call.request, to: call.node.id, as: .backup("b")))
+        }
+        follower.flush()
+        let new = try #require(names("log").last { !old.contains($0) })
+        files.files[new]![20] ^= 1
+        follower.tick()
+        #expect(follower.takeLostFiles().contains(new) && follower.ends == nil)
+    }
+
     /// The days pass with a cut-off and a settlement each, and with one payment.
     private func passQuietDays(_ days: Range<UInt32>, _ follower: BackupFollower) throws {
         for day in days {

@@ -12,11 +12,14 @@ if ! cmp -s Tests/Judges/spark-requirements.txt "$environment/requirements.txt";
 fi
 # The test's archive is tiny.
 cat >"$environment/spark-defaults.conf" <<END
-spark.sql.shuffle.partitions 2
+spark.sql.shuffle.partitions 1
 spark.sql.adaptive.enabled false
 spark.sql.codegen.wholeStage false
 spark.sql.constraintPropagation.enabled false
 spark.ui.enabled false
+spark.sql.ui.explainMode simple
+spark.driver.extraJavaOptions -XX:TieredStopAtLevel=1 -XX:+UseSerialGC
 END
 export SPARK_CONF_DIR=$environment
-PATH=$environment/bin:$PATH SUANPAN_TEST_SPARK=1 exec scripts/swift.sh test Oversight --filter sparkFindsTheSameAlerts
+PATH=$environment/bin:$PATH SUANPAN_TEST_SPARK=1 exec scripts/swift.sh test Oversight --limit 1200 \
+    --filter sparkFindsTheSameAlerts

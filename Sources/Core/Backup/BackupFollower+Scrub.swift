@@ -70,7 +70,11 @@ extension BackupFollower {
             }
             if scrub.run == nil { scrub.unread.removeLast() }
         }
-        if hasFailed { try checkNames(unwritten: unwritten, map) }
+        guard hasFailed else { return }
+        // A pass that began now would leave out the files that are written until the next tick.
+        let isPassOver = scrub.unread.isEmpty
+        defer { if isPassOver { scrub.unread = [] } }
+        try checkNames(unwritten: unwritten, map)
     }
 
     /// Checks a file, or the next part of a sorted run. Returns the number of bytes that it has read.
