@@ -10,8 +10,8 @@ struct ClusterConnect: AsyncParsableCommand {
         commandName: "connect", abstract: "Make a workspace for a cluster that runs elsewhere.",
         discussion: """
             The workspace learns the nodes from the cluster. 'cluster status', 'cluster logs' and the console need \
-            only an operator's certificate, and 'oversight' needs only a regulator's. 'load', 'plan --dir' and 'chaos' \
-            need those of participants too: see docs/operating/deployment.md.
+            only an operator's certificate, and export, rules and traces a regulator's. 'load', 'plan --dir' and \
+            'chaos' need those of participants too: see docs/operating/deployment.md.
 
             Example:
               suanpan cluster connect --seed 10.0.1.1:7401 --certificates keys --dir far
