@@ -4,10 +4,12 @@
 #
 #   upgrade-test.sh [OLD NEW [RATE]]    with the paths of both programs, it builds nothing
 set -euo pipefail
+old=${1:+$(realpath "$1")}
+new=${2:+$(realpath "$2")}
 cd "$(dirname "$0")/.."
 [ $# -gt 0 ] || scripts/build.sh
-old=${1:-$PWD/.build/release/suanpan}
-new=${2:-$(scripts/mutations.py next)}
+old=${old:-$PWD/.build/release/suanpan}
+new=${new:-$(scripts/mutations.py next)}
 rate=${3:-2000}
 work=$PWD/.build/upgrade
 rm -rf "$work"
@@ -30,7 +32,7 @@ back_up() {
     "$1" backup "$2" >"$2.log" 2>&1 &
     local process=$! deadline=$((SECONDS + 60))
     until grep -qs 'is current' "$2.log" || ((SECONDS > deadline)); do sleep 0.1; done
-    kill $process
+    kill $process || fail "the backup has ended by itself: $(cat "$2.log")"
     wait $process || true
     grep -q 'is current' "$2.log" || fail "the backup does not catch up: $(cat "$2.log")"
     rm "$2.log"
@@ -70,31 +72,38 @@ cp -r "$work/before" "$work/across"
 
 expect 78 'no build of suanpan' "$old" cluster restart all --program /bin/true
 expect 0 restarted "$old" cluster restart 1,2 --program "$new"
-expect 0 'not ready for' "$old" cluster status
+expect 0 'not ready for' "$old" cluster status --wait 60s
 expect 1 'node 3 knows only version' "$new" cluster upgrade
 expect 0 restarted "$old" cluster restart all --program "$new"
+expect 0 ', ready for' "$new" cluster status --wait 60s
 expect 0 accepted "$new" "${pay[@]}"
 expect 0 'upgraded to cluster version' "$new" cluster upgrade
 expect 0 'nothing to upgrade' "$new" cluster upgrade
-expect 78 'an upgrade is final' "$new" cluster restart 1 --program "$old"
+for tool in "$old" "$new"; do expect 78 'an upgrade is final' "$tool" cluster restart 1 --program "$old"; done
 
 "$new" cluster down >/dev/null
 refuses "$SUANPAN_DIR/node-1/data" node --config "$SUANPAN_DIR/node-1/node.yaml"
-# The workspace remembers the nodes' program, and a client may be one version behind.
-"$old" cluster up --detach >/dev/null
+refuses "$SUANPAN_DIR/node-1" cluster up --detach
+refuses "$SUANPAN_DIR/node-1" cluster up --detach --ports 7900
+"$new" cluster up --detach >/dev/null
+# A client may be one version behind.
 expect 1 amountOverLimit "$old" "${pay[@]}"
-expect 0 valid "$new" audit --journal "$work/journal"
+expect 0 'verdict: valid' "$new" audit --journal "$work/journal"
 expect 2 'needs cluster version' "$old" audit
 expect 78 'needs cluster version' timeout 30 "$old" backup "$work/across"
 back_up "$new" "$work/across"
 refuses "$work/across" backup "$work/across"
 "$new" cluster down >/dev/null
-expect 0 valid "$new" backup rehearse "$work/across"
+expect 0 'verdict: valid' "$new" backup rehearse "$work/across"
 
 rm -r "$SUANPAN_DIR"/node-*/data
 expect 0 recovered "$new" cluster restore "$work/before" --accept-loss
 "$new" cluster up --detach >/dev/null
+# After a restore, the operator confirms the difference to the central bank's books.
+difference=$("$new" settle 2>&1 || true)
+"$new" settle --confirm "${difference##*--confirm }" >/dev/null
+expect 0 ', ready for' "$new" cluster status --wait 60s
 expect 0 'upgraded to cluster version' "$new" cluster upgrade
-expect 0 valid "$new" audit --journal "$work/journal"
+expect 0 'verdict: valid' "$new" audit --journal "$work/journal"
 "$new" cluster down >/dev/null
 rm -rf "$work"

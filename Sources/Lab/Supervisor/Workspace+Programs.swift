@@ -24,12 +24,12 @@ extension Workspace {
         guard let known = UInt8(printed.prefix { !$0.isNewline }).map({ ClusterVersion($0) }) else {
             throw Failure.configuration("\(path) does not run, or is no build of suanpan. Nothing was changed")
         }
-        guard let map = try storedMaps().first?.map else { return path }
-        guard map.requiredVersion <= known, known <= map.activeVersion.next else {
-            let why = known < map.requiredVersion ? "an upgrade is final" : "upgrade by one version at a time"
+        let required = try requiredVersion()
+        let active = try storedMaps().first?.map.activeVersion
+        guard required <= known, known <= active?.next ?? known else {
+            let why = known < required ? "an upgrade is final" : "upgrade by one version at a time"
             throw Failure.configuration(
-                "\(path) knows cluster version \(known), and the cluster has \(map.requiredVersion): \(why). "
-                    + "Nothing was changed")
+                "\(path) knows cluster version \(known), and the cluster has \(required): \(why). Nothing was changed")
         }
         return path
     }

@@ -13,6 +13,7 @@ extension Workspace {
     ///
     /// - Parameter base: the value of `--ports`.
     package func changePorts(base: UInt16) throws {
+        try requireKnownVersion()
         var topology = try topology()
         let block = try PortBlock(flag: base, nodes: topology.nodes.count)
         for index in topology.nodes.indices {
@@ -28,6 +29,7 @@ extension Workspace {
     /// maps. They differ after `changePorts`, or if the user has changed the file. Also writes them for Prometheus
     /// (`file_sd_configs`).
     package func readTopology(isStopped: Bool) throws(Failure) {
+        if isStopped { try requireKnownVersion() }
         if !FileStore.exists(topologyFile), let map = try storedMaps().first?.map {
             try FileStore.replace(topologyFile, with: TopologyFile.text(map.topology))
         }
@@ -76,6 +78,16 @@ extension Workspace {
             let path = mapFile(node.id)
             return (try? FileStore.bytes(path)).flatMap { $0.withUnsafeBytes { MapFile($0) } }.map { (path, $0.map) }
         }.filter { $0.map.topology.cluster.description == state.cluster }.sorted { $0.map.number > $1.map.number }
+    }
+
+    /// The cluster version that the nodes' maps require. This program may be too old to read them.
+    package func requiredVersion() throws(Failure) -> ClusterVersion {
+        let files: [[UInt8]] = try state().nodes.compactMap { try? FileStore.bytes(mapFile($0.id)) }
+        return files.compactMap { $0.withUnsafeBytes { MapFile.neededVersion($0) } }.max() ?? .first
+    }
+
+    private func requireKnownVersion() throws(Failure) {
+        if let error = try requiredVersion().error(in: "the cluster in \(root)") { throw .configuration("\(error)") }
     }
 
     /// Nodes with new addresses would not find each other, to agree on a new map. So it goes into their files.
