@@ -74,16 +74,49 @@ struct GatewayRecallTests {
         let client = try await cluster.connect(as: 18)
         defer { client.close() }
         let refusal = Notice(.recallRefusal, to: ParticipantID(3001), about: TransactionID(payer.id("2")))
-        // Only the last one has its message.
+        // Only the last one names a message.
         for number in (1...5).reversed() {
             let id = try #require(TransactionID(stranger.id("\(number)")))
             var record = Instruction.notice(refusal, id: id, amount: 9, currency: 156)
-            record.messageDigest = digest
+            if number == 1 { record.messageDigest = digest }
             #expect(try await client.submit(record).outcome == .noted)
         }
         let forged = try payer.notice("recallRefusal")
         #expect(forged.fields["unverified"] as? Bool == true && forged.document.isEmpty)
         #expect(try payer.get("/v1/events?last=3").body.contains(#""type":"debit""#))
+    }
+
+    @Test func aNoticeWhoseMessageIsMissingIsAnEventWithinAQuota() async throws {
+        let cluster = try LocalCluster.up(nodes: 3, shards: 1, gateways: 1)
+        defer { cluster.end() }
+        let (payer, payee) = try (cluster.addToGateway(18), cluster.gateway(as: 3002))
+        #expect(try payer.transfer("1", 9, to: 3002).result == "accepted")
+        let client = try await cluster.connect(as: 18)
+        defer { client.close() }
+        func record(_ notice: Notice, _ number: Int) throws -> Instruction {
+            let id = try #require(TransactionID(payer.id("\(number)")))
+            var logged = Instruction.notice(notice, id: id, amount: 9, currency: 156)
+            logged.messageDigest = Digest(of: Array("lost".utf8))
+            return logged
+        }
+        let recall = Notice(.recall, to: ParticipantID(3002), about: TransactionID(payer.id("1")))
+        _ = try await client.submit(record(recall, 1_001))
+        let event = try payee.notice("recall")
+        #expect(event.fields["messageMissing"] as? Bool == true)
+        #expect((event.fields["payment"] as? [String: Any])?["id"] as? String == payer.id("1"))
+        try XMLBank(caller: payee).validate(event.document)
+        #expect(try payee.refuse(payer.id("1001"), as: payee.id("no")).result == "noted")
+
+        // Recall 2000 uses up the quota. The sender is no side of the agreement that it claims to end.
+        let flood: [Instruction] = try (1_002..<2_000).map { try record(recall, $0) }
+        _ = try await client.submit(flood)
+        let end = Notice(.agreementEnd, to: ParticipantID(3002), about: TransactionID(payee.id("1")), agreement: 7)
+        for one in try [record(recall, 2_000), record(recall, 2_001), record(end, 2_002)] {
+            #expect(try await client.submit(one).outcome == .noted)
+        }
+        #expect(try payer.transfer("last", 9, to: 3002).result == "accepted")
+        try eventually("the credit") { try payee.get("/v1/events?last=1").body.contains(payer.id("last")) }
+        #expect(try payee.get("/v1/events?last=2").body.contains(payer.id("2000")))
     }
 
     @Test func aBankRecallsAndRefusesInISO20022() throws {

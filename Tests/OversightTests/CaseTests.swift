@@ -28,10 +28,22 @@ private final class Desk {
         try await writer.write(batch)
     }
 
-    /// The rule gives each payment another day. Returns the numbers of the cases that the check has opened.
+    /// Exports payments of account 1 that were decided in the day's first second.
+    func exportLate(_ amounts: [UInt64]) async throws {
+        var lines: [PaymentNotification] = []
+        for amount in amounts {
+            let payment = transfers.pay(amount, from: 1, to: 9)
+            lines.append(PaymentNotification(payment, second: Double(transfers.lines.count) / 10_000))
+        }
+        var batch = OutcomeBatch(cursor: .sample(transfers.lines.count))
+        batch.append(lines)
+        try await writer.write(batch)
+    }
+
+    /// The rule spreads the payments over two days. Returns the numbers of the cases that the check has opened.
     func check(_ condition: String, as name: String = "mine", scope: Archive.Scope = .all) async throws -> [Int] {
         let sql = """
-            SELECT day + sequence::INTEGER AS day, debtor AS participant, debtor_account AS account, currency,
+            SELECT day + (sequence % 2)::INTEGER AS day, debtor AS participant, debtor_account AS account, currency,
                 amount AS figure, id AS payment FROM payments WHERE \(condition)
             """
         try sql.write(toFile: "\(folder)/rules/\(name).sql", atomically: true, encoding: .utf8)
@@ -41,7 +53,7 @@ private final class Desk {
 }
 
 struct CaseTests {
-    @Test func aCaseHasAllDaysAndOpensAgainOnlyForALaterPayment() async throws {
+    @Test func aCaseHasAllDaysAndOpensAgainOnlyForANewPayment() async throws {
         try await withArchiveFolder { folder in
             let desk = try await Desk(folder)
             for amount: UInt64 in [5, 7] { try await desk.pay(amount, from: 1) }
@@ -55,6 +67,23 @@ struct CaseTests {
             #expect(try await desk.check("amount > 0") == [1])
             #expect(try desk.cases().map { $0.closures.map(\.reason) } == [["wages"]])
             #expect(try desk.cases()[0].origins == [desk.transfers.lines[2].payment.id], "the wages are not traced")
+        }
+    }
+
+    @Test(arguments: [1, Alert.mostPayments + 1])
+    func aClosedCaseOpensAgainForAnEarlierPaymentThatIsExportedLate(wages: Int) async throws {
+        try await withArchiveFolder { folder in
+            let desk = try await Desk(folder)
+            try await desk.exportLate([UInt64](repeating: 5, count: wages))
+            try await desk.pay(7, from: 1)
+            #expect(try await desk.check("true") == [1])
+            _ = try desk.archive().closeCase(1, reason: "wages", at: .zero)
+            #expect(try await desk.check("true") == [], "also if the case has left payments out")
+            try await desk.exportLate([6])
+            #expect(try await desk.check("true") == [1])
+            #expect(try desk.cases()[0].origins == [desk.transfers.lines[wages + 1].payment.id])
+            _ = try desk.archive().closeCase(1, reason: "a bonus", at: .zero)
+            #expect(try await desk.check("true") == [])
         }
     }
 

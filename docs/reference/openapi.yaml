@@ -1265,6 +1265,9 @@ components:
         original: {$ref: "#/components/schemas/Id", description: The payment or signing that it is about.}
         payment: {$ref: "#/components/schemas/Payment", description: The original of a recall or of its refusal.}
         unverified: {type: boolean, description: The gateway has not found what is recalled or refused.}
+        messageMissing:
+          type: boolean
+          description: The store lacks the message, with its reason, text and codes. The sender's retry restores it.
         answers: {$ref: "#/components/schemas/Id", description: The request that is refused.}
         caseId: {type: string, description: The case of a camt.056.}
         payerCode: {type: string}

@@ -38,7 +38,6 @@ package struct Event: Sendable, Encodable {
     /// `nil` for a note or a claim, and for a request that the gateway declines because its message is missing.
     package init?(_ payment: PaymentView, for participant: ParticipantID) {
         let record = payment.record
-        // Only a notice whose message is stored has passed a quota.
         if let notice = NoticeView(payment), notice.status == .sent, record.creditor == participant {
             guard let subject = Kind(rawValue: "\(notice.content.subject)") else { return nil }
             type = subject

@@ -58,13 +58,19 @@ extension Gateway {
                 + "this one again later")
     }
 
-    /// Leaves out the notices whose messages the store lacks. They have passed no quota, and could flood an inbox.
-    /// While the store is down, all lines stay.
-    func withoutUnstoredNotices(_ lines: [PaymentNotification]) async -> [PaymentNotification] {
+    /// The lines of one shard that go into the inbox. While the store is down, all do.
+    ///
+    /// If the store lacks the message of a notice, it has lost it, or the sender has gone round the gateway's quota.
+    /// Nobody can tell which, so such notices are delivered within a quota of their own.
+    func admitted(_ lines: [PaymentNotification], within quota: inout NoticeQuota) async -> [PaymentNotification] {
         let notices = lines.filter { $0.payment.kind == .notice }
         guard !notices.isEmpty, let views = try? await views(of: notices) else { return lines }
-        let unstored = Set(views.filter { $0.message == nil }.map(\.record.id))
-        return lines.filter { !unstored.contains($0.payment.id) }
+        var dropped: Set<TransactionID> = []
+        for (line, view) in zip(notices, views) where view.message == nil {
+            if NoticeView(view)?.status == .sent, quota.take(logged: line) { continue }
+            dropped.insert(line.payment.id)
+        }
+        return lines.filter { !dropped.contains($0.payment.id) }
     }
 
     /// A notice that a member has received.
@@ -87,6 +93,8 @@ package struct NoticeQuota {
         let sender, recipient: ParticipantID
     }
 
+    /// The instant that stands for ledger time 0.
+    private let origin = ContinuousClock.now
     private var since = ContinuousClock.now
     private var counts: [Key: Int] = [:]
 
@@ -95,6 +103,13 @@ package struct NoticeQuota {
     /// Each purchase at a till may need a payer's code. The other notices are rare.
     static func limit(of subject: Notice.Subject) -> Int {
         subject == .payerCode || subject == .payerCodeRefusal ? 60_000 : 1_000
+    }
+
+    /// Counts a notice by its shard's ledger time, because a feed reads a backlog of hours in seconds.
+    fileprivate mutating func take(logged line: PaymentNotification) -> Bool {
+        guard let notice = line.payment.notice else { return false }
+        let time = origin + Duration.milliseconds(line.decision.ledgerTime.milliseconds)
+        return take(notice.subject, from: line.payment.id.instructing, to: notice.recipient, now: time)
     }
 
     /// Returns whether one more may be sent.

@@ -135,6 +135,7 @@ final class MemberFeed: Sendable {
         for (at, shard) in client.clearingShards.enumerated() {
             cursor.set(shard, to: isFront ? start.newest[at] : start.oldest[at], in: start.epochs[at])
         }
+        var quotas: [ShardID: NoticeQuota] = [:]
         for try await batch in client.events(filter: .all, from: cursor) {
             let epoch = batch.cursor.epochID(of: batch.shard)
             guard epoch == cursor.epochID(of: batch.shard) else {
@@ -153,7 +154,9 @@ final class MemberFeed: Sendable {
                 batch.mayHaveGaps ? try await client.openDays(of: batch.shard)?.upperBound ?? gateway.today : nil
             // The inbox has the cursor. So a gateway that dies between these two writes gets the batch again.
             try await keepAgreements(in: batch.events)
-            let lines = await gateway.withoutUnstoredNotices(batch.events)
+            var quota = quotas.removeValue(forKey: batch.shard) ?? NoticeQuota()
+            let lines = await gateway.admitted(batch.events, within: &quota)
+            quotas[batch.shard] = quota
             try await gateway.inbox.add(
                 Inbox.Batch(
                     for: members, shard: batch.shard, ordinals: ordinals, lines: lines,

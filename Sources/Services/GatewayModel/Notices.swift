@@ -56,6 +56,20 @@ extension Fields {
 }
 
 extension Message {
+    /// What the record of a notice says by itself. `nil` = no message could fit this record.
+    fileprivate static func substitute(for line: PaymentView) -> Message? {
+        let record = line.record
+        guard let logged = record.notice, let currency = CurrencyCode(number: record.currency) else { return nil }
+        var content = NoticeContent(subject: logged.subject)
+        if logged.agreement != 0 { content.agreement = logged.agreement }
+        var message = Message(
+            id: line.id, amount: record.amount, currency: currency, creditor: Party(participant: logged.recipient),
+            text: nil)
+        message.original = logged.about.map { PaymentID($0) }
+        message.notice = content
+        return message.hasNotice(of: record) ? message : nil
+    }
+
     /// Whether both are the same notice, or neither is one. The quota is charged by what the message says.
     func hasNotice(of record: Instruction) -> Bool {
         guard let logged = record.notice else { return notice == nil }
@@ -168,9 +182,11 @@ package struct NoticeView: Sendable {
     fileprivate let message: Message
     package let content: NoticeContent
 
-    /// `nil` = the record is no notice, or its message is missing.
+    /// If the message is missing, the view has what the record says.
+    /// `nil` = the record is no notice, or it cannot have had a message.
     package init?(_ line: PaymentView) {
-        guard let message = line.message, let content = message.notice else { return nil }
+        let known: Message? = line.isMessageMissing ? Message.substitute(for: line) : line.message
+        guard let message = known, let content = message.notice else { return nil }
         self.line = line
         self.message = message
         self.content = content
@@ -206,6 +222,7 @@ package struct NoticeView: Sendable {
 extension NoticeView: Encodable {
     private enum CodingKeys: CodingKey {
         case id, ledgerId, status, outcome, time, from, to, amount, currency, text, original, payment, unverified
+        case messageMissing
     }
 
     package func encode(to encoder: any Encoder) throws {
@@ -226,5 +243,6 @@ extension NoticeView: Encodable {
         try container.encodeIfPresent(line.verifiedOriginal?.id ?? message.original, forKey: .original)
         try container.encodeIfPresent(line.verifiedOriginal, forKey: .payment)
         if isUnverified, status == .sent { try container.encode(true, forKey: .unverified) }
+        if line.isMessageMissing { try container.encode(true, forKey: .messageMissing) }
     }
 }

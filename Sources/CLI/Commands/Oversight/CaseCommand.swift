@@ -78,7 +78,7 @@ struct CaseClose: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "close", abstract: "Close a case, with a reason.",
         discussion: """
-            The case opens again if an alert names a later payment. Closing lifts no block.
+            The case opens again if an alert names a new payment. Closing lifts no block.
 
             Example:
               suanpan oversight case close 1 --reason "instalments for a car"

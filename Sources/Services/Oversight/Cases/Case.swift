@@ -24,8 +24,18 @@ package struct Case: Codable, Hashable, Sendable {
     package struct Closure: Codable, Hashable, Sendable {
         package let time: WallTime
         package let reason: String
-        /// The time of the case's last payment. Only a later one opens the case again.
+        /// The time of the case's last payment.
         let coversUntil: WallTime
+        /// The ids of the payments that were judged. Time alone cannot tell, because a shard may be exported late.
+        let payments: Set<String>
+        /// If these payments filled the case, it may have left out others up to this amount. They count as judged.
+        let omittedUpTo: Int64?
+
+        func covers(_ one: Evidence) -> Bool {
+            guard one.time <= coversUntil else { return false }
+            if let omittedUpTo, one.amount <= omittedUpTo { return true }
+            return payments.contains(one.id)
+        }
     }
 
     /// Cases are numbered from 1, in the order in which they were opened.
@@ -76,8 +86,19 @@ package struct Case: Codable, Hashable, Sendable {
     package func pays(_ one: Evidence) -> Bool { one.debtor == participant && one.debtorAccount == account }
 
     /// When a case opens again, its amount and its trace leave out the payments that a person has already judged.
-    private var judgedUntil: WallTime { closures.map(\.coversUntil).last { $0 < lastPayment } ?? .zero }
-    private var inQuestion: [Evidence] { payments.filter { $0.amount > 0 && $0.time > judgedUntil } }
+    /// A closed case keeps those that were judged last.
+    private func latestRound(of all: [Evidence]) -> [Evidence] {
+        var latest = all
+        for closure in closures {
+            let rest = latest.filter { !closure.covers($0) }
+            if rest.isEmpty { break }
+            latest = rest
+        }
+        return latest
+    }
+
+    private var unjudged: [Evidence] { payments.filter { one in !closures.contains { $0.covers(one) } } }
+    private var inQuestion: [Evidence] { latestRound(of: payments).filter { $0.amount > 0 } }
     private var credits: [Evidence] { inQuestion.filter { gets($0) && !pays($0) } }
     private var debits: [Evidence] { inQuestion.filter { pays($0) && !gets($0) } }
 
@@ -97,15 +118,20 @@ package struct Case: Codable, Hashable, Sendable {
         lastPayment = evidence.map(\.time).reduce(lastPayment, max)
         isCutShort = isCutShort || max(all.count, alert.paymentCount) > Alert.mostPayments
         // Many tiny payments must not push the theft out.
-        let judged = judgedUntil
-        func weight(_ one: Evidence) -> (Int64, String) { (one.time > judged ? one.amount : -1, one.id) }
+        let latest = Set(latestRound(of: Array(all.values)).map(\.id))
+        func weight(_ one: Evidence) -> (Int64, String) { (latest.contains(one.id) ? one.amount : -1, one.id) }
         payments = all.values.sorted { weight($0) > weight($1) }.prefix(Alert.mostPayments)
             .sorted { ($0.time, $0.id) < ($1.time, $1.id) }
-        status = closures.contains { $0.coversUntil >= lastPayment } ? .closed : .open
+        status = !closures.isEmpty && unjudged.isEmpty ? .closed : .open
     }
 
     mutating func close(reason: String, at time: WallTime) {
-        closures.append(Closure(time: time, reason: reason, coversUntil: lastPayment))
+        let judged = unjudged
+        let omittedUpTo: Int64? = judged.count < Alert.mostPayments ? nil : judged.map(\.amount).min()
+        let closure = Closure(
+            time: time, reason: reason, coversUntil: lastPayment, payments: Set(judged.map(\.id)),
+            omittedUpTo: omittedUpTo)
+        closures.append(closure)
         status = .closed
     }
 }
