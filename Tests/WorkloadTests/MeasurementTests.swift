@@ -36,6 +36,7 @@ struct MeasurementTests {
         #expect(phases.withLock { $0 } == [.measuring, .draining])
         let all = intervals.withLock { $0 }
         #expect(all.reduce(0) { $0 + $1.accepted } == 2_000 && result.unknown == 0)
+        #expect(result.sent == result.accepted)
         // The measurement begins when the load notices that the warm-up is over. A slow machine notices it later.
         let start = try #require(all.last { $0.isWarmUp }).end
         let last = try #require(all.last)

@@ -300,11 +300,12 @@ final class LoadEngine: ClientDriverOwner {
             statistics.counts.notSent += 1
             return statistics.service.notSent(to: shard, intended: intended, at: elapsed)
         }
-        statistics.counts.sent += 1
+        let isMeasured = statistics.measures(intended)
+        if isMeasured { statistics.counts.sent += 1 }
         outstanding += 1
         if banksAuthorise {
             let bank = payment.authoriser
-            if bank != nil { statistics.counts.withAuthorisation += 1 }
+            if bank != nil, isMeasured { statistics.counts.withAuthorisation += 1 }
             let isBankTouched = openPayments.add(
                 payment.id, intended: intended, sent: elapsed, authoriser: bank,
                 isBankTouched: statistics.service.excuses.touches(bank))

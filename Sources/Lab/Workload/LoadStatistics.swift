@@ -12,7 +12,7 @@ struct LoadStatistics {
         var withAuthorisation: UInt64 = 0
         var notSent: UInt64 = 0
         var late: UInt64 = 0
-        /// `accepted` to `conflicts` count only payments whose intended time is in the measured time.
+        /// Like `sent`, `accepted` to `conflicts` count only payments whose intended time is in the measured time.
         fileprivate var accepted: UInt64 = 0
         fileprivate var declined: UInt64 = 0
         fileprivate var blamed: UInt64 = 0
@@ -110,6 +110,10 @@ struct LoadStatistics {
         }
     }
 
+    /// Whether a payment counts. One that was due during the warm-up does not, even if it is sent after it.
+    @inline(__always)
+    func measures(_ intended: UInt64) -> Bool { intended >= from }
+
     /// Counts the end of a payment. `elapsed` is in nanoseconds from the start.
     @inline(__always)
     mutating func ended(
@@ -118,7 +122,7 @@ struct LoadStatistics {
         let cause = Availability.Cause(result, isBankTouched: payment.isBankTouched)
         service.ended(payment, in: shard, cause, at: elapsed)
         // Payments of the warm-up do not count. Their results only show that the shard works.
-        let isMeasured = payment.intended >= from
+        let isMeasured = measures(payment.intended)
         switch result {
         case .decided(let decision):
             counts.allDecided += 1

@@ -119,9 +119,11 @@ extension Evaluation {
             return "none; \(queried.accepted.grouped) accepted payments queried again: \(queried.missing.grouped) lost"
         }
         guard let audit = run.audit else { return "nothing" }
-        return
-            "\(audit.acknowledged.grouped) acknowledged: \(audit.missing.grouped) lost, "
-            + "\(audit.duplicated.grouped) duplicated, ledger \(audit.imbalance == 0 ? "balanced" : "not balanced")"
+        let balance = audit.imbalance == 0 ? "balanced" : "not balanced"
+        let ledger = "\(audit.duplicated.grouped) duplicated, ledger \(balance)"
+        // The audit knows only the acknowledgements of the load, and not those of a user's program.
+        if run.scenario.load.isIdle, audit.acknowledged == 0 { return ledger }
+        return "\(audit.acknowledged.grouped) acknowledged: \(audit.missing.grouped) lost, \(ledger)"
     }
 
     /// Says for which faults the same late payments count. `nil` = for none.
