@@ -49,6 +49,7 @@ struct DirectoryFileTests {
         var suspended = Participant(
             id: ParticipantID(1), kind: .bank, status: .suspended, currency: 156, netDebitCap: 5)
         suspended.isInDefault = true
+        suspended.responseTimeout = 100
         let other = Participant(id: ParticipantID(2), kind: .bank, status: .suspended, currency: 156, netDebitCap: 5)
         let present = [DirectoryChange.participant(suspended), .participant(other)]
         let text = "id,kind,status,currency,netDebitCapMinorUnits\n1,bank,,CNY,5\n2,bank,active,CNY,6\n3,bank,,CNY,0\n"

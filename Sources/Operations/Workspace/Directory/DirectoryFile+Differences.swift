@@ -7,14 +7,16 @@ extension DirectoryFile {
     private static let shownAdditions = 10
     private static let noValue = "(none)"
 
-    /// Gives rows without a status, a cap or a field of the profile the value that their record has now. Otherwise a
-    /// file that only changes net debit caps would end every suspension, lift every other cap, and remove every BIC.
+    /// Gives rows without a status, a timeout, a cap or a field of the profile the value that their record has now.
+    /// Otherwise a file that only changes net debit caps would end every suspension, lift every other cap, and remove
+    /// every BIC. A missing floor limit means 0, which is the safe value.
     package mutating func keepUnnamedValues(of present: [DirectoryChange]) {
         let known = Self.byKey(present)
         for (position, named) in named.enumerated() {
             switch (changes[position], known[Self.key(changes[position])]) {
             case (.participant(var new), .participant(let old)?):
                 if !named.contains("status") { new.status = old.status }
+                if !named.contains("responseTimeoutMs") { new.responseTimeout = old.responseTimeout }
                 changes[position] = .participant(new)
             case (.permission(var new), .permission(let old)?):
                 if !named.contains("status") { new.status = old.status }
