@@ -1,5 +1,5 @@
-# `make demo` and `make test` are enough by themselves on a fresh machine. Only `fix` and `docs` write to the sources.
-.PHONY: help demo oversight build check test verify sim microbench lint fix docs release clean
+# `make demo` and `make test` are enough by themselves on a fresh machine. Only `fix` and `golden` write to the sources.
+.PHONY: help demo oversight build check test verify sim microbench lint fix golden docs release clean
 MAKEFLAGS += --no-print-directory
 
 help: ## lists these targets
@@ -36,10 +36,13 @@ lint: ## checks formatting, mutations, workflow and chart
 fix: ## formats the sources
 	@scripts/fix.sh
 
-docs: ## rewrites the references of commands and metrics, and the golden screens
+golden: ## rewrites the golden screens, commands.md and metrics.md
+	@scripts/golden.sh
+
+docs: ## builds the documentation as a site, in .build/site
 	@scripts/docs.sh
 
-release: ## a fully optimised archive for machines without Swift
+release: ## an archive and a Debian package that need no Swift, in .build/dist
 	@scripts/release.sh
 
 clean: ## deletes all builds

@@ -25,6 +25,7 @@ let sources: [Target] = [
         "Raft", "Wire", "DequeModule"),
 
     // Text, configuration, databases and the C libraries.
+    cLibrary("Support/CCommit", headers: "."),
     systemLibrary("Support/CEmbedded"),
     cLibrary("Support/CEmbeddedFiles", headers: ".", exclude: ["console", "gateway"]),
     systemLibrary("Support/CJansson", pkgConfig: "jansson", apt: "libjansson-dev"),
@@ -140,7 +141,7 @@ let sources: [Target] = [
         "Reports",
         "SQL", "Service", "Settlement", "SimulatedBanks", "SuanpanClient", "Supervisor", "TLS", "TestAccounts", "Text",
         "Wire", "Workload", "Workspace", "ArgumentParser", "Logging", "NIOCore", "NIOHTTP1", "ServiceLifecycle",
-        "Subprocess", "UnixSignals"),
+        "UnixSignals"),
     program("CLI/suanpan", imports: "Commands"),
 
     example("Bank"),
@@ -237,7 +238,7 @@ let package = Package(
     name: "suanpan",
     products: [
         .library(name: "SuanpanClient", targets: ["SuanpanClient"]),
-        .executable(name: "suanpan", targets: ["suanpan"]),
+        .executable(name: "suanpan", targets: ["suanpan", "CSuanpanCommit"]),
         .executable(name: "simulator", targets: ["SuanpanSimulator"]),
         .executable(name: "microbench", targets: ["SuanpanMicrobench"]),
         .executable(name: "example-bank", targets: ["SuanpanExampleBank"]),
@@ -258,6 +259,13 @@ let package = Package(
     ],
     targets: sources + tests.filter { !$0.isTest || selectedTests?.contains($0.name) ?? true }
 )
+
+// SwiftPM caches this manifest until its text or the environment changes. So it must not ask git itself.
+if let commit = Context.environment["SUANPAN_COMMIT"] {
+    for target in package.targets where target.name == module("CCommit") {
+        target.cSettings = [.define("SUANPAN_COMMIT", to: "\"\(commit)\"")]
+    }
+}
 
 // libFuzzer brings its own `main`, so no other build can link this program.
 if Context.environment["SUANPAN_BUILD"] == "fuzz" {

@@ -1,5 +1,10 @@
 #!/usr/bin/env python3
-"""Draws the charts of docs/concepts/performance.md.
+"""Draws the charts of the README and of docs/concepts/performance.md.
+
+Throughput and latency while a city loses power and returns:
+
+    suanpan chaos run city-returns-at-peak --out city
+    scripts/charts.py city city/run.json > docs/images/city-failure.svg
 
 Served load and latency against the offered load. It measures them first, which takes five minutes:
 
@@ -20,12 +25,14 @@ import tempfile
 PANEL, LEFT, WIDTH, TOP, HEIGHT = 300, 40, 235, 40, 170
 # These colours can be read on a white and on a dark page, so the image needs no background.
 GREY, COLOURS = "#7d8590", ["#d9680f", "#2b8fd6"]
+# The time axis of a run: where it begins, and its width.
+TIME_LEFT, TIME_WIDTH = 60, 820
 
 
-def ticks(highest):
+def ticks(highest, steps=5):
     """Round numbers from 0 on. The last one is not below the highest value."""
-    unit = 10 ** math.floor(math.log10(highest / 5))
-    step = next(unit * factor for factor in (1, 2, 5, 10) if unit * factor * 5 >= highest)
+    unit = 10 ** math.floor(math.log10(highest / steps))
+    step = next(unit * factor for factor in (1, 2, 5, 10) if unit * factor * steps >= highest)
     return [step * number for number in range(math.ceil(highest / step) + 1)]
 
 
@@ -57,14 +64,78 @@ def panel(left, title, caption, curves):
         yield text(x + shift, y - 8, name, anchor, f' fill="{colour}" font-weight="600"')
 
 
+def image(title, width, height, elements, font_size=12):
+    print(f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {width} {height}" role="img"')
+    print(f'  font-family="system-ui, sans-serif" font-size="{font_size}" fill="{GREY}">')
+    print(f"<title>{title}</title>", *elements, "</svg>", sep="\n")
+
+
 def draw(title, caption, panels):
     """`panels` has the curves of each title, and these have the points of each name."""
-    print(f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {PANEL * len(panels)} {TOP + HEIGHT + 50}" role="img"')
-    print(f'  font-family="system-ui, sans-serif" font-size="12" fill="{GREY}">')
-    print(f"<title>{title}</title>")
+    elements = []
     for number, (name, curves) in enumerate(panels.items()):
-        print("\n".join(panel(number * PANEL + LEFT, name, caption, curves)))
-    print("</svg>")
+        elements += panel(number * PANEL + LEFT, name, caption, curves)
+    image(title, PANEL * len(panels), TOP + HEIGHT + 50, elements)
+
+
+def strip(top, height, title, colour, points):
+    """One curve over the time axis. Each point has a position in the image and a value."""
+    up = ticks(max(value for _, value in points), steps=3)
+
+    def place(value):
+        return top + height * (1 - value / up[-1])
+
+    yield text(0, top - 14, title, "start", f' fill="{colour}" font-weight="600"')
+    for tick in up:
+        yield f'<path d="M{TIME_LEFT} {place(tick):.1f}h{TIME_WIDTH}" stroke="{GREY}" stroke-opacity=".3"/>'
+        yield text(TIME_LEFT - 8, place(tick) + 4, f"{tick:,g}", "end", ' font-size="12"')
+    line = " ".join(f"{x:.1f},{place(value):.1f}" for x, value in points)
+    corners = f"{points[-1][0]:.1f},{place(0)} {points[0][0]:.1f},{place(0)}"
+    yield f'<polygon points="{line} {corners}" fill="{colour}" fill-opacity=".15"/>'
+    yield f'<polyline points="{line}" fill="none" stroke="{colour}" stroke-width="2" stroke-linejoin="round"/>'
+
+
+def city(path):
+    run = json.load(open(path))["runs"][0]
+    if [fault["kind"] for fault in run["faults"]] != ["powerOff"]:
+        sys.exit(f"{path} is not a run in which one city loses power once")
+    fault = run["faults"][0]
+    name = next(node["city"] for node in run["nodes"] if node["id"] in fault["nodes"])
+    # The intervals after the end of the load have only its last replies.
+    tenths = [tenth for tenth in run["tenths"] if tenth["end"] <= run["load"]["seconds"]]
+    length = tenths[-1]["end"]
+    bottom = 232
+
+    def place(time):
+        return TIME_LEFT + TIME_WIDTH * time / length
+
+    # Each point joins two tenths of a second, and has the higher of their latencies.
+    rates, latencies = [], []
+    for first in range(0, len(tenths) - 1, 2):
+        pair = tenths[first:first + 2]
+        served = sum(tenth["accepted"] + tenth["rejected"] - tenth["blamed"] for tenth in pair)
+        x = place(pair[0]["end"])
+        rates.append((x, served / sum(tenth["seconds"] for tenth in pair)))
+        # Without a served payment there is no latency.
+        if served:
+            latencies.append((x, max(tenth["p99Ms"] for tenth in pair)))
+
+    begin, end = place(fault["begin"]), place(fault["end"])
+    elements = [f'<path d="M{begin:.1f} 20H{end:.1f}V{bottom}H{begin:.1f}z" fill-opacity=".14"/>']
+    for x, words in [(begin, f"{name} loses power"), (end, "Power returns")]:
+        elements.append(f'<path d="M{x:.1f} 20V{bottom}" stroke="{GREY}" stroke-dasharray="4 3"/>')
+        elements.append(text(x, 14, words, more=' font-weight="600"'))
+    elements += strip(48, 96, "Served, TPS", COLOURS[1], rates)
+    elements += strip(184, bottom - 184, "Latency p99, ms", COLOURS[0], latencies)
+    for second in range(0, int(length) + 1, 5):
+        elements.append(text(place(second), bottom + 16, f"{second} s", more=' font-size="12"'))
+
+    availability, audit = run["load"]["availability"], run["audit"]
+    offered = availability["served"] + sum(availability["unserved"].values())
+    summary = (f"{run['scenario']['load']['rate']:,} TPS offered · {availability['served']:,} of {offered:,} payments "
+               f"served · {audit['missing']:,} lost · {audit['duplicated']:,} duplicated")
+    elements.append(text(TIME_LEFT + TIME_WIDTH / 2, bottom + 40, summary, more=' font-weight="600"'))
+    image(f"{name} loses power and returns", TIME_LEFT + TIME_WIDTH + 20, bottom + 48, elements, font_size=14)
 
 
 def storage(*paths):
@@ -110,6 +181,8 @@ def overload(program):
 
 
 match sys.argv[1:]:
+    case ["city", run]:
+        city(run)
     case ["storage", before, after]:
         storage(before, after)
     case ["overload", program]:

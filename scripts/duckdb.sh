@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # Installs DuckDB's program as .build/duckdb/duckdb, where `suanpan oversight` finds it. Debian 12 has no package, so it
-# comes from the makers' package on PyPI.
+# comes from the makers' package on PyPI, in the version that the image has.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-version=2.0.1
+version=$(grep -oP 'duckdb-cli==\K\S+' cluster/Dockerfile)
 [[ $(.build/duckdb/duckdb -version 2>/dev/null) != "v$version "* ]] || exit 0
 scripts/prerequisites.sh python3:python3
 python3 -c 'import ensurepip' 2>/dev/null || scripts/prerequisites.sh /nonexistent:python3-venv

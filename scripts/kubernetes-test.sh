@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Installs the chart, disturbs it under load, and checks every payment. It starts a Kubernetes of its own.
+# Installs the chart, disturbs it under load, and looks for every payment in the nodes' logs, in the backup and in the
+# exporter's archive. It starts a Kubernetes of its own, with the image that scripts/image.sh makes of the release.
 # With the argument REGISTRY/suanpan:TAG it uses that image on the Kubernetes of KUBECONFIG, which needs three zones.
 # There it makes a namespace, and cordons the machines of two zones for a minute.
 # shellcheck disable=SC2016
@@ -8,7 +9,6 @@ shopt -s inherit_errexit
 cd "$(dirname "$0")/.."
 IMAGE=${1:-}
 if [ -z "$IMAGE" ]; then
-    scripts/build.sh
     IS_OWN=1 exec scripts/with-kubernetes.sh scripts/kubernetes-test.sh registry.test/suanpan:test
 fi
 
@@ -55,7 +55,9 @@ trap 'exit 130' INT TERM
 chart=(cluster/helm --set "image.repository=${IMAGE%:*},image.tag=${IMAGE##*:}")
 waiting=(--wait --wait-for-jobs --timeout 8m)
 demo=(suanpan "${chart[@]}" --set demo.enabled=true --set monitoring.dashboard=true --set networkPolicy.enabled=true)
+demo+=(--set backup.enabled=true --set export.enabled=true)
 suanpan() { kubectl exec suanpan-operator-0 -c operator -- suanpan "$@"; }
+oversight() { kubectl exec suanpan-export-0 -- suanpan oversight "$@"; }
 on_load() { kubectl exec -i load -- "$@"; }
 pods() { kubectl get pods -l "$1" -o json | jq -r ".items[] | ${2:-.metadata.name}"; }
 are_ready() { [ "$(pods $nodes 'select(.metadata.deletionTimestamp | not) | .status.containerStatuses[0].ready' \
@@ -167,6 +169,12 @@ renew_certificates() {
     for node in 1 2 3; do await says event=certificates_reloaded kubectl logs "suanpan-node-$node-0"; done
 }
 
+kill_backup_and_exporter() {
+    quietly kubectl delete pods suanpan-{backup,export}-0 --force --grace-period 0
+    await says "is current" kubectl logs suanpan-backup-0
+    await says "wrote" kubectl logs suanpan-export-0
+}
+
 delete_volume() {
     quietly kubectl delete persistentvolumeclaim data-suanpan-node-2-0 --wait=false
     quietly kubectl delete pod suanpan-node-2-0
@@ -214,18 +222,59 @@ report() {
     echo
 }
 
+commits() { suanpan cluster status --json | jq -ce '[.directory, .shards[] | .commit] | select(all)'; }
+
+# Copies each node's data on its own volume. Fails if an entry is committed meanwhile, as after an election: the audit
+# would take its absence from the earlier copies for a loss.
+copy_disks() {
+    local before node
+    before=$(commits) || return
+    for node in 1 2 3; do
+        kubectl exec "suanpan-node-$node-0" -- \
+            sh -ec 'cd /var/lib/suanpan; rm -rf copy; mkdir copy; cp -a data copy' || return
+    done
+    [ "$(commits)" = "$before" ]
+}
+
 # Replays copies of the disks. The nodes are idle, and each decision of the journal must be in their logs once.
 audit() {
     quietly suanpan load --rate 200 --duration 3s --mix clearing
     quietly suanpan window cut-off
     quietly suanpan settle
+    await copy_disks
     for node in 1 2 3; do
         on_load mkdir -p "/tmp/workspace/node-$node"
-        # tar ends with 1 if a file changes meanwhile.
-        { kubectl exec "suanpan-node-$node-0" -- tar -C /var/lib/suanpan -c data 2>/dev/null || true; } \
+        kubectl exec "suanpan-node-$node-0" -- tar -C /var/lib/suanpan/copy -c data \
             | on_load tar -C "/tmp/workspace/node-$node" -x
     done
     on_load suanpan audit --journal /tmp/journal
+}
+
+# The backup has run through all steps. Its replay must have each decision of the journal, and it must restore.
+check_backup() {
+    local in_pod=(kubectl exec -i suanpan-backup-0 --) backup=/var/lib/suanpan/backup
+    await has_current_backup
+    quietly "${in_pod[@]}" suanpan backup verify $backup
+    on_load tar -C /tmp -c journal | "${in_pod[@]}" tar -C /tmp -x
+    "${in_pod[@]}" suanpan audit --backup $backup --journal /tmp/journal >"$work/audit" || fail "$(cat "$work/audit")"
+    grep -E '^(acknowledged|missing|verdict)' "$work/audit"
+    quietly "${in_pod[@]}" suanpan backup rehearse $backup
+}
+has_current_backup() { suanpan cluster status --json | jq -e '.backup.ageSeconds | numbers < 3'; }
+
+# Queries see a window only when its sums in the archive equal the ledger's report.
+check_export() {
+    local window
+    window=$(suanpan window cut-off --json | jq .window)
+    await says "window $window is complete" kubectl logs suanpan-export-0
+    oversight sql --verify --csv "SELECT id FROM outcomes WHERE outcome = 'accepted'" | sort >"$work/exported"
+    on_load cat /tmp/journal | jq -r 'select(.outcome == "accepted") | .id' | sort -u >"$work/accepted"
+    [ -s "$work/accepted" ] || fail "the journal has no accepted payment"
+    comm -23 "$work/accepted" "$work/exported" >"$work/missing"
+    [ ! -s "$work/missing" ] || fail "the archive lacks payments, such as $(head -n 1 "$work/missing")"
+    [ -z "$(uniq -d "$work/exported")" ] || fail "the archive has a payment twice"
+    quietly says suanpan_export_lag on_load curl -fsS http://suanpan-export-0.suanpan:7421/metrics
+    echo "the archive has each of $(wc -l <"$work/accepted") accepted payments once"
 }
 
 reinstall() {
@@ -237,6 +286,8 @@ reinstall() {
     [ "$(recorded)" = "$cluster" ] || fail "the cluster has another id"
     await says accepted suanpan payment show "$payment"
     await helm test suanpan --logs
+    await has_current_backup
+    check_export
 }
 
 lose_all_disks() {
@@ -292,12 +343,15 @@ step "kill the leader's pod" kill_leader
 step "restart all pods" restart_all
 step "drain two machines at once" drain_two
 step "renew the nodes' certificates" renew_certificates
+step "kill backup and exporter" kill_backup_and_exporter
 step "delete a volume" delete_volume
 step "lose a zone" lose_zone
 step "grow to six" grow
 step "shrink to three" shrink
 report
 say "audit"; audit
+say "the backup"; check_backup
+say "the exporter's archive"; check_export
 say "uninstall, and install again"; reinstall
 say "lose all disks"; lose_all_disks
 say "own Secrets, and an expired certificate"; use_own_secrets

@@ -1,10 +1,22 @@
 #!/usr/bin/env bash
-# Checks formatting and mutations, the GitHub workflow if actionlint is installed, and the chart if Helm can be had.
+# Checks formatting and mutations, and also the GitHub workflows and the chart if actionlint and Helm can be had.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 scripts/prerequisites.sh python3:python3
 scripts/mutations.py check
-if command -v actionlint >/dev/null 2>&1; then actionlint .github/workflows/*.yml; fi
+# Helm cannot read the version from another file.
+for key in version appVersion; do
+    grep -qxF "$key: $(<VERSION)" cluster/helm/Chart.yaml \
+        || { echo "cluster/helm/Chart.yaml: $key differs from the file VERSION: run 'make fix'" >&2; exit 1; }
+done
+if ! command -v actionlint >/dev/null && command -v micromamba >/dev/null; then
+    PATH=$PATH:$(scripts/kubernetes-tools.sh actionlint actionlint)
+fi
+if command -v actionlint >/dev/null; then
+    actionlint .github/workflows/*.yml
+else
+    echo "skipped: the workflows' lint needs actionlint or micromamba"
+fi
 if ! command -v helm >/dev/null && command -v micromamba >/dev/null; then
     PATH=$(scripts/kubernetes-tools.sh helm kubernetes-helm):$PATH
 fi

@@ -31,7 +31,7 @@ COPY = ROOT / ".build/mutations"
 SIMULATOR = COPY / ".build/release/simulator"
 NEXT_VERSION = ROOT / "Tests/NextVersion"
 # What SwiftPM needs to load the package, what the program embeds, and what builds it.
-COPIED = ["Package.swift", "Sources", "Tests", "cluster", "docs", "scripts"]
+COPIED = ["Package.swift", "Sources", "Tests", "VERSION", "cluster", "docs", "scripts"]
 # The enums that list the values of the keys `profile` and `script`.
 PLANS = {
     "profile": "Sources/Verification/Simulation/Plan/WorldProfile.swift",

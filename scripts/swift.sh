@@ -21,8 +21,13 @@ case ${1:-} in
     --fuzz) SUANPAN_BUILD=fuzz scratch=.build/fuzz configuration=debug information=none && shift ;;
     *) SUANPAN_BUILD=quick scratch=.build configuration=release information=none ;;
 esac
+# Sources without a repository of their own have no commit, unless the caller names it in SUANPAN_COMMIT.
+if [ -e .git ] && commit=$(git rev-parse --short=12 HEAD 2>/dev/null); then
+    changes=$(git --no-optional-locks status --porcelain --untracked-files=normal)
+    SUANPAN_COMMIT=$commit${changes:+-modified}
+fi
 # For Package.swift.
-export SUANPAN_BUILD
+export SUANPAN_BUILD SUANPAN_COMMIT
 build=(swift build --scratch-path "$scratch" --configuration "$configuration" -debug-info-format "$information")
 
 # Provides the programs that a test target runs.

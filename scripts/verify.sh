@@ -21,8 +21,9 @@ declare -A paths=(
     [conformance]='ISO20022|Judges/conformance'
     [fuzz]='Tests/Fuzzer/|scripts/fuzz|Support/Text/(JSON|CSV)|XMLReader|CardMessage|FrameDecoder'
     [oversight]='Oversight|oversight|ArchiveRows|Judges/spark'
-    [monitoring]='Console|console|monitoring|Metrics|Judges/browser'
+    [monitoring]='Console|console|monitoring|Metrics|Judges/(site-)?browser|scripts/(site/|docs)'
     [upgrade]='ClusterVersion|Tests/NextVersion/|[Uu]pgrade|Workspace\+Programs'
+    [release]='^VERSION|scripts/(release|man-pages|debian/|image)|Dockerfile'
     [library]='Sources/Client/|Tests/Consumer/|Package\.swift'
 )
 mapfile -t others < <(printf '%s\n' "${!paths[@]}" | sort)
@@ -41,6 +42,7 @@ run_slice() {
         base)
             step lint scripts/lint.sh
             step build make build
+            step 'the site and its links' make docs
             step 'unit tests' make test
             step 'README, tutorial, help, lost disks' processes --filter "$essential" --skip "$timed"
             step 'the page "Test your integration"' Tests/Judges/integration-page.sh
@@ -75,10 +77,16 @@ run_slice() {
             ;;
         monitoring)
             step 'the console in Chromium' scripts/with-console.sh Tests/Judges/browser.py
+            step 'the site in Chromium' Tests/Judges/site-browser.py
             step 'alerts in Prometheus' Tests/Judges/monitoring-test.sh
             ;;
         upgrade) step 'forth, back, forth, and an upgrade' scripts/upgrade-test.sh ;;
         library) step 'the library in another package' scripts/library-test.sh ;;
+        release)
+            step 'archive, package and symbols' scripts/release.sh
+            step 'package and demo in a bare Debian' scripts/release-test.sh
+            step 'the image in Podman' scripts/image-test.sh
+            ;;
     esac
 }
 

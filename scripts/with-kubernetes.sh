@@ -130,7 +130,7 @@ metadata: {name: zonal, annotations: {storageclass.kubernetes.io/is-default-clas
 provisioner: kubernetes.io/no-provisioner
 volumeBindingMode: WaitForFirstConsumer
 END
-    for zone in "${zones[@]}"; do for number in {1..12}; do
+    for zone in "${zones[@]}"; do for number in {1..16}; do
         mkdir -p "disks/$zone-$number"
         cat <<END
 ---
@@ -139,7 +139,7 @@ kind: PersistentVolume
 metadata: {name: $zone-$number}
 spec:
   storageClassName: zonal
-  capacity: {storage: 100Gi}
+  capacity: {storage: 200Gi}
   accessModes: [ReadWriteOnce]
   local: {path: $state/disks/$zone-$number}
   nodeAffinity:

@@ -18,7 +18,7 @@ struct CommandReference {
     }
 
     var text: String {
-        let head = ["# Commands", "`make docs` generates this page from the help. Each `--help` also has examples."]
+        let head = ["# Commands", "`make golden` generates this page from the help. Each `--help` also has examples."]
         let options = ["## Common options", common.map(Self.item).joined(separator: "\n")]
         let blocks = head + body(commands[0]) + options + commands.dropFirst().flatMap(section)
         return blocks.joined(separator: "\n\n") + "\n"

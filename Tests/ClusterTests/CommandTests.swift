@@ -24,6 +24,13 @@ struct CommandTests {
         #expect(outcome.code == 0 && !outcome.out.isEmpty && outcome.error.isEmpty, "\(outcome)")
     }
 
+    @Test func theVersionNamesCommitAndClusterVersion() throws {
+        let line = try run(["--version"]).out
+        let commit = #"([0-9a-f]{12,}(-modified)?|unknown)"#
+        let pattern = #"^suanpan \d+\.\d+\.\d+\S* \(commit \#(commit), cluster version \d+\)$"#
+        #expect(line.trimmingCharacters(in: .newlines).range(of: pattern, options: .regularExpression) != nil)
+    }
+
     @Test func aFullDiskLosesResults() throws {
         let outcome = try Outcome(of: ["sh", "-c", "\"$0\" --version > /dev/full", LocalCluster.binary()])
         #expect(outcome.code == 1 && outcome.error.contains("No space left on device"), "\(outcome)")

@@ -38,7 +38,7 @@ extension RealProcesses {
         #expect(generated.code == 0, "\(generated)")
         let unit = Self.settings(cluster.text("../systemd/suanpan-node@.service"))
         let start = try #require(unit["ExecStart"]).split(separator: " ").map(String.init)
-        #expect(start[0] == "/usr/local/bin/suanpan")
+        #expect(start[0] == "suanpan")
         #expect(unit["ReadWritePaths"] == "/var/lib/suanpan")
 
         let machine = try Machine(beside: cluster)
@@ -105,7 +105,7 @@ extension RealProcesses {
             Self.find("nodes.0", in: Yams.load(yaml: cluster.text("topology.yaml"))) as? [String: Any])
         try run("cluster connect --seed \(node["address"]!):\(node["port"]!) --certificates /etc/suanpan")
         let unit = try #require(Self.settings(cluster.text("../systemd/suanpan-export.service"))["ExecStart"])
-        let exporter = try start(unit.replacingOccurrences(of: "/usr/local/bin/suanpan ", with: ""))
+        let exporter = try start(String(unit.trimmingPrefix("suanpan ")))
         #expect(try cluster.submit(Payment(sequence: 1, creditor: 2)).code == 0)
         try cluster.mustRun(["window", "cut-off"])
         try exporter.awaitWhileRunning("the window") { exporter.out.contains("window 1 is complete") }
@@ -266,7 +266,10 @@ extension RealProcesses {
             #expect(binds.filter { $0.isReadOnly }.map { $0.source } == readable)
             #expect(binds.filter { !$0.isReadOnly }.map { $0.source } == ["\(cluster.directory)/\(data)"])
 
-            let command = try #require(service["command"] as? [String])
+            // Unless the service has an entry point of its own, that of the image runs the program.
+            let entryPoint = service["entrypoint"] as? [String] ?? ["suanpan"]
+            let arguments = try #require(service["command"] as? [String])
+            let command = entryPoint + arguments
             #expect(service["user"] is String)
             let container = try Machine(beside: cluster, name: name)
             let binary = try LocalCluster.binary()

@@ -75,7 +75,7 @@ struct ExampleTests {
     }
 }
 
-/// A reader's shell: `suanpan` is in its PATH, and it has a new workspace and the repository's folder `cluster`.
+/// A reader's shell: `suanpan` is in its PATH, and it has a new workspace and the repository's `cluster` and `docs`.
 private struct ExampleShell {
     let cluster: LocalCluster
     private let setUp: String
@@ -85,8 +85,10 @@ private struct ExampleShell {
         let (files, home) = (FileManager.default, "\(cluster.root)/home")
         try files.createDirectory(atPath: "\(home)/bin", withIntermediateDirectories: true)
         try files.createSymbolicLink(atPath: "\(home)/bin/suanpan", withDestinationPath: LocalCluster.binary())
-        try files.createSymbolicLink(
-            atPath: "\(home)/cluster", withDestinationPath: "\(CommandHelp.repository)/cluster")
+        for folder in ["cluster", "docs"] {
+            try files.createSymbolicLink(
+                atPath: "\(home)/\(folder)", withDestinationPath: "\(CommandHelp.repository)/\(folder)")
+        }
         setUp = "set -o pipefail; cd '\(home)'; export PATH='\(home)/bin':$PATH SUANPAN_DIR='\(cluster.directory)'; "
     }
 

@@ -66,6 +66,6 @@ struct HelpTests {
             try text.write(toFile: path, atomically: true, encoding: .utf8)
         }
         let isCurrent = try String(contentsOfFile: path, encoding: .utf8) == text
-        #expect(isCurrent, "docs/reference/commands.md differs from the help: run 'make docs'")
+        #expect(isCurrent, "docs/reference/commands.md differs from the help: run 'make golden'")
     }
 }

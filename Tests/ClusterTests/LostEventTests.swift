@@ -29,7 +29,7 @@ extension RealProcesses {
                 try #require(done.code == 0, "\(done)")
             }
             try cluster.restart(.all)
-            try cluster.awaitLeaders()
+            try cluster.awaitCaughtUp()
         }
         let exporter = try cluster.start("oversight", "export")
         try pay([1])

@@ -202,17 +202,25 @@ extension ActiveFault {
 final class OpenConsole {
     let cluster: ScriptedCluster
     let server: Task<Void, Never>
+    let address: String
+    let host: String
     let port: Int
     let token: String
 
-    init(isReadOnly: Bool = false, _ change: (inout ConsoleLimits) -> Void = { _ in }) async throws {
+    init(
+        host: String = ConsoleServer.usualHost, isReadOnly: Bool = false,
+        _ change: (inout ConsoleLimits) -> Void = { _ in }
+    ) async throws {
         var limits = ConsoleLimits()
         limits.pollInterval = .milliseconds(2)
         limits.clearingInterval = .milliseconds(2)
         change(&limits)
         cluster = try ScriptedCluster()
-        let console = try await ConsoleServer(source: cluster, port: 0, isReadOnly: isReadOnly, limits: limits)
+        let console = try await ConsoleServer(
+            source: cluster, host: host, port: 0, isReadOnly: isReadOnly, limits: limits)
         server = Task.detached { await console.run() }
+        address = console.address
+        self.host = host
         let parts = console.address.split(separator: "/#")
         port = parts[0].split(separator: ":").last.flatMap { Int($0) } ?? 0
         token = String(parts[1])
@@ -234,14 +242,14 @@ final class OpenConsole {
 
     /// Sends a request, and returns the whole response.
     func fetch(_ line: String, _ changes: [String: String] = [:], body: String = "") -> String {
-        let caller = Caller(port)
+        let caller = Caller(port, host: host)
         caller.send(request(line, changes, body: body))
         return caller.receive()
     }
 
     /// Somebody who reads the events.
     func watch() -> Caller {
-        let caller = Caller(port)
+        let caller = Caller(port, host: host)
         caller.send(request("GET /events"))
         return caller
     }
@@ -252,7 +260,7 @@ final class Caller {
     private let file = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
     private var received: [UInt8] = []
 
-    init(_ port: Int) {
+    init(_ port: Int, host: String = "127.0.0.1") {
         var limit = timeval(tv_sec: 600, tv_usec: 0)
         setsockopt(file, SOL_SOCKET, SO_RCVTIMEO, &limit, socklen_t(MemoryLayout<timeval>.size))
         setsockopt(file, SOL_SOCKET, SO_SNDTIMEO, &limit, socklen_t(MemoryLayout<timeval>.size))
@@ -262,7 +270,7 @@ final class Caller {
         var address = sockaddr_in()
         address.sin_family = sa_family_t(AF_INET)
         address.sin_port = in_port_t(UInt16(port)).bigEndian
-        address.sin_addr.s_addr = UInt32(0x7F00_0001).bigEndian
+        address.sin_addr.s_addr = inet_addr(host)
         _ = withUnsafeBytes(of: &address) { raw in
             connect(file, raw.assumingMemoryBound(to: sockaddr.self).baseAddress!, socklen_t(raw.count))
         }

@@ -112,8 +112,30 @@ struct ServerTests {
         }
     }
 
-    @Test func onlyTheTokenOpens() async throws {
-        let console = try await OpenConsole()
+    /// A container's port mapping or a proxy gives the console another name and port. scripts/image-test.sh tries
+    /// 0.0.0.0, in a network of its own.
+    @Test(arguments: [("http", "localhost:8080"), ("http", "192.0.2.1:7390"), ("https", "console.example")])
+    func onAnotherAddressAnyNameServesButOnlyItsOwnPage(scheme: String, host: String) async throws {
+        let console = try await OpenConsole(host: "127.0.0.2")
+        #expect(console.address == "http://127.0.0.2:\(console.port)/#\(console.token)")
+        let origin = "\(scheme)://\(host)"
+        let attacks: [[String: String]] = [
+            ["Host": host, "Origin": origin, "X-Suanpan-Token": ""], ["Host": host, "Origin": "http://evil.example"],
+            ["Host": host, "Origin": "null"], ["Host": "\(host)\r\nHost: evil.example"], ["Host": ""],
+        ]
+        for attack in attacks {
+            #expect(console.fetch("POST /faults", attack, body: Self.kill).hasPrefix("HTTP/1.1 403"))
+        }
+        #expect(console.cluster.wait { $0.begun.isEmpty })
+        let page = console.fetch("GET /", ["Host": host, "X-Suanpan-Token": ""])
+        #expect(page.hasPrefix("HTTP/1.1 200") && !page.contains(console.token))
+        let response = console.fetch("POST /faults", ["Host": host, "Origin": origin], body: Self.kill)
+        #expect(response.hasPrefix("HTTP/1.1 200"))
+    }
+
+    @Test(arguments: ["127.0.0.1", "127.0.0.2"])
+    func onlyTheTokenOpens(host: String) async throws {
+        let console = try await OpenConsole(host: host)
         #expect(console.token.wholeMatch(of: #/[0-9a-f]{32}/#) != nil)
         let other = try await OpenConsole()
         #expect(other.token != console.token)

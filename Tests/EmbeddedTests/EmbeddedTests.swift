@@ -15,6 +15,9 @@ struct EmbeddedTests {
         }
         files["openapi.yaml"] = try String(
             contentsOf: root.appending(path: "docs/reference/openapi.yaml"), encoding: .utf8)
+        files["VERSION"] = try String(contentsOf: root.appending(path: "VERSION"), encoding: .utf8)
+        // Only the program links the commit.
+        files["COMMIT"] = "unknown"
         #expect(files.count > 20)
         let wrong = Set(files.keys).union(Embedded.files.keys).filter { files[$0] != Embedded.files[$0] }
         #expect(wrong.isEmpty, "correct Sources/Support/CEmbeddedFiles/files.c")

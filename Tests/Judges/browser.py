@@ -4,7 +4,7 @@
 The language of this project is Swift. This file is the exception, because it drives a browser with Selenium. It runs
 with the system's Python, which has Debian's packages. scripts/with-console.sh runs it, and starts all that it needs.
 
-The README's picture also needs the Debian packages pngquant and fonts-inter:
+The picture of the console also needs the Debian packages pngquant and fonts-inter:
 
     scripts/with-console.sh Tests/Judges/browser.py --picture docs/images/console.png
 """

@@ -45,7 +45,7 @@ struct ReferenceTests {
         return """
             # Alerts, metrics and log events
 
-            <!-- Generated. To update it: make docs -->
+            <!-- Generated. To update it: make golden -->
 
             [Monitoring](../operating/monitoring.md) explains the setup and the log formats.
 
@@ -89,7 +89,7 @@ struct ReferenceTests {
             try Self.page().write(to: file, atomically: true, encoding: .utf8)
         }
         let isCurrent = try String(contentsOf: file, encoding: .utf8) == Self.page()
-        #expect(isCurrent, "docs/reference/metrics.md is stale: run 'make docs'")
+        #expect(isCurrent, "docs/reference/metrics.md is stale: run 'make golden'")
     }
 
     /// The sink counts repeats by message, so messages are unique too.

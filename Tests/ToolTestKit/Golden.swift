@@ -1,6 +1,6 @@
 import Foundation
 
-/// A file of Tests/Golden: a whole screen, as people see it. `make docs` rewrites these files; review their diff.
+/// A file of Tests/Golden: a whole screen, as people see it. `make golden` rewrites these files; review their diff.
 package struct Golden {
     private let file: URL
 

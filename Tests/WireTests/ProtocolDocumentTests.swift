@@ -25,6 +25,14 @@ struct ProtocolDocumentTests {
         return bytes + repeatElement(0, count: max(0, length - bytes.count))
     }
 
+    /// The cells of each row of the table whose header begins with this text.
+    func table(_ header: String) throws -> [[String]] {
+        let start = try #require(text.range(of: header))
+        let lines = text[start.lowerBound...].split(separator: "\n", omittingEmptySubsequences: false)
+        let rows = lines.dropFirst(2).prefix { $0.hasPrefix("|") }
+        return rows.map { row in row.split(separator: "|").map { $0.trimmingCharacters(in: .whitespaces) } }
+    }
+
     func frame(_ build: (inout WireWriter) -> Void) -> [UInt8] {
         var writer = WireWriter()
         build(&writer)
@@ -91,29 +99,59 @@ struct ProtocolDocumentTests {
 
     @Test("the slots of the routing example are the router's")
     func slots() throws {
-        let start = try #require(text.range(of: "| debtor | slot |"))
-        let rows = text[start.upperBound...].split(separator: "\n").dropFirst().prefix { $0.hasPrefix("|") }
+        let rows = try table("| debtor | slot |")
         #expect(rows.count == 8)
-        for row in rows {
-            let cells = row.split(separator: "|").map { $0.trimmingCharacters(in: .whitespaces) }
+        for cells in rows {
             let debtor = ParticipantID(try #require(UInt32(cells[0])))
             #expect(SlotMap.slot(of: debtor.direct) == Int(cells[1]), "\(debtor)")
         }
     }
 
-    @Test("the golden table and the refusals are complete")
-    func tables() {
-        for outcome in Outcome.allCases {
+    @Test func listsExactlyTheOutcomes() throws {
+        let expected = Outcome.allCases.map { outcome -> [String] in
             let row = outcome.row
-            let line =
-                "| \(outcome.rawValue) | `\(row.name)` | \(row.isoReason ?? "") | \(row.disposition.rawValue) | "
-                + "\(row.guidance.rawValue) | \(outcome.repairedBy?.rawValue ?? "") |"
-            #expect(text.contains(line), "\(line)")
+            let reason: String = row.isoReason ?? ""
+            let repairer: String = outcome.repairedBy?.rawValue ?? ""
+            return [
+                "\(outcome.rawValue)", "`\(row.name)`", reason, row.disposition.rawValue, row.guidance.rawValue,
+                repairer,
+            ]
         }
-        for code in RefusalCode.allCases {
-            let line = "| \(code.rawValue) | `\(code.name)` | \(code.isTransient ? "yes" : "no") |"
-            #expect(text.contains(line), "\(line)")
-        }
-        for type in FrameType.allCases where type.rawValue < 64 { #expect(text.contains("\(type)"), "\(type)") }
+        #expect(try table("| code | outcome |") == expected)
+    }
+
+    @Test func namesTheDeclineReasons() {
+        let reasons = Outcome.declineReasons
+        let range = "\(reasons.lowerBound.rawValue) to \(reasons.upperBound.rawValue)"
+        let isNamed = text.contains("The decline reasons are the outcomes \(range).")
+        #expect(isNamed, "the page must say \(range)")
+    }
+
+    @Test func listsExactlyTheStatuses() throws {
+        let listed = try table("| code | status |").map { "\($0[0]) \($0[1])" }
+        let expected = SubmitStatus.allCases.filter { $0 != .needsDuplicateCheck }.map { "\($0.rawValue) \($0)" }
+        #expect(listed == expected)
+    }
+
+    @Test func listsExactlyTheRefusals() throws {
+        let listed = try table("| code | refusal |").map { "\($0[0]) \($0[1]) \($0[2])" }
+        let expected = RefusalCode.allCases.map { "\($0.rawValue) `\($0.name)` \($0.isTransient ? "yes" : "no")" }
+        #expect(listed == expected)
+    }
+
+    @Test func listsExactlyTheKinds() throws {
+        let listed = try table("| kind | name |").map { "\($0[0]) \($0[1])" }
+        let expected = InstructionKind.allCases.map { "\($0.rawValue) `\($0)`" }
+        #expect(listed == expected)
+    }
+
+    /// A row may have two types: a request and its reply.
+    @Test func listsExactlyTheFrameTypesOfClients() throws {
+        let rows = try table("| type | name | purpose |")
+        let numbers: [String] = rows.flatMap { $0[0].components(separatedBy: ", ") }
+        let names: [String] = rows.flatMap { $0[1].components(separatedBy: ", ") }
+        let types = FrameType.allCases.filter { $0.rawValue < FrameType.raft.rawValue }
+        #expect(numbers == types.map { "\($0.rawValue)" })
+        #expect(names == types.map { "\($0)" })
     }
 }

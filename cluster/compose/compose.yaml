@@ -8,7 +8,7 @@ services:
     image: "suanpan:<%version%>"
     # The data belongs to the user who has made the cluster.
     user: "<%user%>:<%group%>"
-    command: [suanpan, node, --config, /cluster/node-<%id%>/node.yaml]
+    command: [node, --config, /cluster/node-<%id%>/node.yaml]
     restart: unless-stopped
     stop_grace_period: 30s
     read_only: true
@@ -53,7 +53,7 @@ services:
     image: "suanpan:<%version%>"
     hostname: backup
     user: "<%user%>:<%group%>"
-    command: [suanpan, backup, /cluster/backup, --dir, /cluster]
+    command: [backup, /cluster/backup, --dir, /cluster]
     restart: unless-stopped
     read_only: true
     cap_drop: [ALL]
@@ -90,9 +90,8 @@ services:
     image: "suanpan:<%version%>"
     hostname: export
     user: "<%user%>:<%group%>"
+    entrypoint: [sh, -ec]
     command:
-      - sh
-      - -ec
       - |
         suanpan cluster connect --dir /tmp/workspace --certificates /cluster/certificates <%seeds%>
         exec suanpan oversight export --dir /tmp/workspace --archive /cluster/oversight --admin 0.0.0.0:7390

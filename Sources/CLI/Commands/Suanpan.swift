@@ -1,8 +1,15 @@
 import ArgumentParser
+import SuanpanClearingModel
 import SuanpanCommandSupport
+import SuanpanEmbedded
 import SuanpanWorkspace
 
 struct Suanpan: ParsableCommand {
+    /// The number of the release, from the file `VERSION`.
+    static let version: String = Embedded.text("VERSION").filter { !$0.isWhitespace }
+    /// Ends in `-modified` if the sources had uncommitted changes. It is `unknown` after a build without git.
+    static let commit = Embedded.text("COMMIT")
+
     static let configuration = CommandConfiguration(
         commandName: "suanpan",
         abstract: "Run, load, fault-test and audit a payment-clearing cluster.",
@@ -20,7 +27,7 @@ struct Suanpan: ParsableCommand {
               suanpan cluster up --detach
               suanpan pay --debtor 17 --creditor 2 --amount 52.00 --currency CNY
             """,
-        version: "0.1.0",
+        version: "suanpan \(Suanpan.version) (commit \(Suanpan.commit), cluster version \(ClusterVersion.highest))",
         subcommands: [DemoCommand.self],
         groupedSubcommands: [
             CommandGroup(

@@ -41,9 +41,14 @@ package struct Child: Codable, Hashable, Sendable {
         return child
     }
 
-    /// - Parameter port: `nil` = the usual one, or any free one if that is taken.
-    package static func console(port: Int?) -> Child {
-        Child(name: consoleName, arguments: ["console"] + (port.map { ["--port", "\($0)"] } ?? []), reportsReady: true)
+    /// - Parameters:
+    ///   - host: `nil` = loopback.
+    ///   - port: `nil` = the usual one, or any free one if that is taken.
+    package static func console(host: String? = nil, port: Int?) -> Child {
+        var arguments = ["console"]
+        if let host { arguments += ["--host", host] }
+        if let port { arguments += ["--port", "\(port)"] }
+        return Child(name: consoleName, arguments: arguments, reportsReady: true)
     }
 
     static let consoleName = "console"

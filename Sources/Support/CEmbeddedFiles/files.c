@@ -8,8 +8,14 @@
 #define END , 0}}
 #define NEXT(path) END, FIRST(path)
 
+// CCommit/commit.c replaces this in a build that knows its commit.
+__attribute__((weak)) const unsigned char suanpan_commit[] = "unknown";
+
 static const suanpan_file files[] = {
-    FIRST("console/console.css")
+    {"COMMIT", suanpan_commit},
+    FIRST("VERSION")
+#embed "../../../VERSION"
+    NEXT("console/console.css")
 #embed "console/console.css"
     NEXT("console/console.html")
 #embed "console/console.html"

@@ -1,6 +1,6 @@
 import SuanpanClearingModel
 
-/// One fault, as a scenario, a command or a button injects it. The catalogue is in docs/operating/chaos.md.
+/// One fault, as a scenario, a command or a button injects it. The catalogue is in docs/reference/scenarios.md.
 ///
 /// A new kind of fault needs a case here, its keys in `FaultFormat`, its meaning in `ActiveFault`, and a translation
 /// in the simulator. Everything else follows from its `scope` and its `Kind.part`.

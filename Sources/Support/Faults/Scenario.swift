@@ -2,7 +2,7 @@ import SuanpanClearingModel
 import SuanpanConfiguration
 
 /// An experiment on a cluster: its load, which faults are injected, when, and what is expected. A chaos test and a case
-/// of the benchmark are both scenarios. docs/operating/chaos.md has the file format.
+/// of the benchmark are both scenarios. docs/reference/scenarios.md has the file format.
 ///
 ///     warm-up ──▶ baseline (`Load.steady`) ──▶ faults, each with its beginning and end ──▶ everything heals ──▶ audit
 ///

@@ -2,7 +2,7 @@ import SuanpanClearingModel
 import SuanpanConfiguration
 import SuanpanText
 
-/// Reads scenarios, which are YAML. docs/operating/chaos.md describes the format by example.
+/// Reads scenarios, which are YAML. docs/reference/scenarios.md describes the format by example.
 package enum ScenarioFile {
     private static let example = """
         version: 1

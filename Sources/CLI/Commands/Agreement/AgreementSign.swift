@@ -17,7 +17,7 @@ struct AgreementSign: PaymentRetry {
 
             Examples:
               suanpan gateway add 16
-              suanpan agreement sign --debtor 17 --account 42 --instructing 16 --amount 5
+              suanpan agreement sign --debtor 17 --account 4 --instructing 16 --amount 5.00
             """)
     @Option(help: "The payer's bank: an id, name, BIC or member id.") var debtor: ParticipantOption
     @Option(help: "The payer's account at this bank, or the token of a card.") var account: String

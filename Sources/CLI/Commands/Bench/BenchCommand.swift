@@ -8,7 +8,6 @@ import SuanpanExperiments
 import SuanpanFaults
 import SuanpanFiles
 import SuanpanText
-import Subprocess
 
 struct BenchCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -52,7 +51,7 @@ struct BenchCommand: AsyncParsableCommand {
     @OptionGroup var output: OutputOptions
     @Option(help: "An earlier result, as JSON: print the ratio of every figure to it.", completion: .file())
     var compare: String?
-    @Option(help: "The version under test (default: the git commit of the program's folder).") var commit: String?
+    @Option(help: "The version under test (default: the commit of this program).") var commit: String?
     @Flag(help: "Print a line for each second of the load.") var verbose = false
 
     private static let names = Benchmark.cases.map(\.name) + StorageCase.all.map(\.name)
@@ -76,7 +75,7 @@ struct BenchCommand: AsyncParsableCommand {
             throw Failure.usage("--payments goes with --case growth, --case billion or --case old-payments")
         }
         let old = try compare.map { try RunFile(path: $0) }
-        let version = if let commit { commit } else { await Self.commit() }
+        let version = commit ?? Suanpan.commit
         var benchmark = try Benchmark(in: dir, commit: version, log: Terminal.note)
         benchmark.isVerbose = verbose
         Terminal.note("\(version), \(Host.machine)")
@@ -144,16 +143,5 @@ struct BenchCommand: AsyncParsableCommand {
         if let payments, scenario.load.stored != nil { scenario.load.stored = payments }
         if let seed { scenario.load.seed = seed }
         return scenario
-    }
-
-    /// The git commit of the folder that contains the program. Ends in `-dirty` if there are uncommitted changes.
-    static func commit() async -> String {
-        let program = String(cString: realpath("/proc/self/exe", nil))
-        let folder = String(program[...(program.lastIndex(of: "/") ?? program.startIndex)])
-        let git = try? await Subprocess.run(
-            .name("git"), arguments: ["-C", folder, "describe", "--always", "--dirty", "--abbrev=12"],
-            output: .string(limit: 1_024), error: .discarded)
-        guard let git, git.terminationStatus.isSuccess else { return "unknown" }
-        return git.standardOutput.filter { !$0.isWhitespace }
     }
 }

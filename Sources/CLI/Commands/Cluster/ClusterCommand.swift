@@ -67,7 +67,7 @@ struct TargetOptions: ParsableArguments {
     @Argument(
         help: """
             Node ids (3 or 3,4), 'all', 'site:NAME' (city, data centre or its number), 'machine:NAME', \
-            'leader:SHARD', or 'leader:busiest'.
+            'leader:SHARD', 'leader:busiest', 'follower:SHARD', or 'random'.
             """,
         completion: .targets)
     var target: String

@@ -26,7 +26,7 @@ struct GenerateCompose: ParsableCommand {
         let file = GeneratedFile(
             template: "compose/compose.yaml",
             [
-                "nodes": nodes, "network": try network(of: nodes), "version": Suanpan.configuration.version,
+                "nodes": nodes, "network": try network(of: nodes), "version": Suanpan.version,
                 "user": geteuid(), "group": getegid(), "workspace": workspace.root,
                 "seeds": nodes.map { "--seed \($0.address):\($0.port)" }.joined(separator: " "),
                 // Compose takes a single $ for the start of a variable.

@@ -42,7 +42,7 @@ struct GenerateAlerts: ParsableCommand {
         let file = GeneratedFile(
             template: "monitoring/alerts.yml",
             [
-                "cluster": topology.cluster, "version": Suanpan.configuration.version,
+                "cluster": topology.cluster, "version": Suanpan.version,
                 "isHere": topology.isOneMachine, "dir": workspace.hasCluster ? workspace.dirOption : "",
             ])
         try options.write([file], folder: "monitoring")

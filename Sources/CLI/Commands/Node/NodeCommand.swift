@@ -33,7 +33,7 @@ struct NodeCommand: ParsableCommand {
                 authority: file.authority, certificate: file.certificate, key: file.key, revoked: file.revoked),
             faultsFile: file.allowFaults ? "\(directory)/faults.json" : nil,
             metrics: file.metrics.map { (address: $0.address, port: $0.port) },
-            version: Suanpan.configuration.version)
+            version: Suanpan.version)
         if file.hasSmallDisk { configuration.disk = NodeFile.smallDisk }
         let logLevel = Logger.Level(rawValue: file.logLevel) ?? .info
         try ClearingNode.run(configuration, logLevel: logLevel, logFormat: logFormat ?? file.logFormat)

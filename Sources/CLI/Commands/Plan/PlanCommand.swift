@@ -75,7 +75,7 @@ struct PlanCommand: AsyncParsableCommand {
     private func measure(_ requirements: PlanRequirements) async throws -> Verdict {
         let existing = dir.map { Workspace(path: $0) }
         Terminal.workspace = existing?.explicitPath
-        let empty = try await record(requirements, existing)
+        let empty = try record(requirements, existing)
         let file = out ?? "plan-\(Clocks.wall().stamp).json"
         try OutputFile.requireWritable(file, flag: "out")
         let disk = existing?.root ?? file.lastIndex(of: "/").map { String(file[...$0]) } ?? "."
@@ -99,13 +99,13 @@ struct PlanCommand: AsyncParsableCommand {
     }
 
     /// The `PlanRecord` of a run that has measured nothing yet.
-    private func record(_ requirements: PlanRequirements, _ existing: Workspace?) async throws -> PlanRecord {
+    private func record(_ requirements: PlanRequirements, _ existing: Workspace?) throws -> PlanRecord {
         let cluster = try existing.map { ClusterShape(try $0.topology()) } ?? ClusterShape()
         let command = (["suanpan"] + CommandLine.arguments.dropFirst()).map(\.shellWord).joined(separator: " ")
         var record = PlanRecord(command: command, cluster: cluster, requirements: requirements)
         record.dirOption = existing?.dirOption
         record.mix = mix ?? record.mix
-        record.conditions["commit"] = await BenchCommand.commit()
+        record.conditions["commit"] = Suanpan.commit
         return record
     }
 }

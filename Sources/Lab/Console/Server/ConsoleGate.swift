@@ -6,24 +6,30 @@ import SuanpanHTTP
 /// The address 127.0.0.1 alone protects nobody. Every web page that the user opens can send requests to it. Such a page
 /// may even read the responses, if its own name leads to 127.0.0.1 (DNS rebinding). But it cannot hide its name, and it
 /// does not know the token.
+///
+/// On another address than localhost, the console cannot know its name and port: a port mapping or a proxy changes
+/// them. There the token alone stops DNS rebinding: without it, a caller gets only the page, which holds no data.
 struct ConsoleGate {
+    /// The IP address that the console listens on, in its canonical form.
+    let host: String
     let port: Int
     let token: String
     let isReadOnly: Bool
 
+    private var isOnLocalhost: Bool { host == "127.0.0.1" || host == "::1" }
+
+    /// The host of the URL that a browser on this machine opens.
+    var urlHost: String {
+        switch host {
+        case "0.0.0.0": "127.0.0.1"
+        case "::": "[::1]"
+        default: host.contains(":") ? "[\(host)]" : host
+        }
+    }
+
     func admit(_ request: HTTPRequest) throws(HTTPError) -> (route: ConsoleRoute, parameters: [String]) {
         let headers = request.head.headers
-        // Browsers leave out the port of every http address: 80.
-        let end = port == 80 ? "" : ":\(port)"
-        let hosts = ["127.0.0.1\(end)", "localhost\(end)"]
-        let named = headers["Host"]
-        guard named.count == 1, hosts.contains(named[0]) else {
-            throw HTTPError(.forbidden, "this is not the console's address: open http://\(hosts[0])")
-        }
-        let origins = hosts.map { "http://\($0)" }
-        guard headers["Origin"].allSatisfy({ origins.contains($0) }) else {
-            throw HTTPError(.forbidden, "another web page has sent this request, and the console does not take it")
-        }
+        try checkSender(headers)
         let match = try ConsoleRoute.all.match(request)
         if case .file = match.route { return match }
         guard isToken(headers["X-Suanpan-Token"].first ?? "") else {
@@ -32,6 +38,22 @@ struct ConsoleGate {
         }
         if request.head.method != .GET { try checkCommand(request.head) }
         return match
+    }
+
+    private func checkSender(_ headers: HTTPHeaders) throws(HTTPError) {
+        // Browsers leave out the port of every http address: 80.
+        let end = port == 80 ? "" : ":\(port)"
+        let hosts = ["\(urlHost)\(end)", "localhost\(end)"]
+        let named = headers["Host"]
+        guard named.count == 1, !isOnLocalhost || hosts.contains(named[0]) else {
+            throw HTTPError(.forbidden, "this is not the console's address: open http://\(hosts[0])")
+        }
+        var origins = ["http://\(named[0])"]
+        // A proxy may add TLS.
+        if !isOnLocalhost { origins.append("https://\(named[0])") }
+        guard headers["Origin"].allSatisfy({ origins.contains($0) }) else {
+            throw HTTPError(.forbidden, "another web page has sent this request, and the console does not take it")
+        }
     }
 
     private func checkCommand(_ head: HTTPRequestHead) throws(HTTPError) {

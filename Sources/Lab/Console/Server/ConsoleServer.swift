@@ -35,6 +35,8 @@ package struct ConsoleServer: Sendable {
         "Cross-Origin-Resource-Policy": "same-origin",
     ]
 
+    package static let usualHost = "127.0.0.1"
+
     /// What the user opens. Browsers keep the part behind the `#` to themselves.
     package let address: String
     private let service: ConsoleService
@@ -45,10 +47,12 @@ package struct ConsoleServer: Sendable {
     /// Begins to listen. Requests wait for `run`.
     ///
     /// - Parameters:
+    ///   - host: the IP address to listen on.
     ///   - port: with 0, the system chooses one.
     ///   - isReadOnly: whether the page only shows the cluster.
     package init(
-        source: any ConsoleSource, port: Int, isReadOnly: Bool, limits: ConsoleLimits = ConsoleLimits()
+        source: any ConsoleSource, host: String = ConsoleServer.usualHost, port: Int, isReadOnly: Bool,
+        limits: ConsoleLimits = ConsoleLimits()
     ) async throws {
         let loop = MultiThreadedEventLoopGroup.singleton.next()
         let (requests, arrived) = AsyncStream.makeStream(of: (Result<HTTPRequest, HTTPError>, HTTPConnection).self)
@@ -60,20 +64,20 @@ package struct ConsoleServer: Sendable {
             listener = try await ServerBootstrap(group: loop)
                 .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
                 .childChannelInitializer { channel in loop.makeCompletedFuture { try http.value.accept(channel) } }
-                .bind(host: "127.0.0.1", port: port).get()
+                .bind(host: host, port: port).get()
         } catch let error as IOError where error.errnoCode == EADDRINUSE {
             throw Failure(
                 .portInUse,
                 "port \(port) is in use: another process listens there. 'suanpan console --port 0' takes any free port")
         } catch {
-            throw Failure(.portInUse, "cannot listen on port \(port) of 127.0.0.1: \(error)")
+            throw Failure(.portInUse, "cannot listen on port \(port) of \(host): \(error)")
         }
         let gate = ConsoleGate(
-            port: listener.localAddress?.port ?? port,
+            host: listener.localAddress?.ipAddress ?? host, port: listener.localAddress?.port ?? port,
             token: UInt128.random(in: 0...UInt128.max).zeroPadded(32, radix: 16), isReadOnly: isReadOnly)
         let watch = ConsoleWatch(source, isReadOnly: isReadOnly, limits: limits)
         service = ConsoleService(source: source, gate: gate, watch: watch)
-        address = "http://127.0.0.1:\(gate.port)/#\(gate.token)"
+        address = "http://\(gate.urlHost):\(gate.port)/#\(gate.token)"
         self.http = http
         self.requests = requests
     }
