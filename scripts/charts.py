@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Draws the charts of the README and of docs/concepts/performance.md.
+"""Draws the charts of the README and of two decision records.
 
 Throughput and latency while a city loses power and returns:
 
