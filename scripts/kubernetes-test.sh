@@ -236,6 +236,10 @@ copy_disks() {
     [ "$(commits)" = "$before" ]
 }
 
+# Usage: download POD FOLDER NAME. Writes $work/NAME.tgz. A long output of `kubectl exec` can arrive without its end, so
+# the checksum is tested.
+download() { kubectl exec "$1" -- tar -C "$2" -I 'gzip -1' -c "$3" >"$work/$3.tgz" && gzip --test "$work/$3.tgz"; }
+
 # Replays copies of the disks. The nodes are idle, and each decision of the journal must be in their logs once.
 audit() {
     quietly suanpan load --rate 200 --duration 3s --mix clearing
@@ -243,10 +247,11 @@ audit() {
     quietly suanpan settle
     await copy_disks
     for node in 1 2 3; do
+        await download "suanpan-node-$node-0" /var/lib/suanpan/copy data
         on_load mkdir -p "/tmp/workspace/node-$node"
-        kubectl exec "suanpan-node-$node-0" -- tar -C /var/lib/suanpan/copy -c data \
-            | on_load tar -C "/tmp/workspace/node-$node" -x
+        on_load tar -C "/tmp/workspace/node-$node" -xz <"$work/data.tgz"
     done
+    await download load /tmp journal
     on_load suanpan audit --journal /tmp/journal
 }
 
@@ -255,7 +260,7 @@ check_backup() {
     local in_pod=(kubectl exec -i suanpan-backup-0 --) backup=/var/lib/suanpan/backup
     await has_current_backup
     quietly "${in_pod[@]}" suanpan backup verify $backup
-    on_load tar -C /tmp -c journal | "${in_pod[@]}" tar -C /tmp -x
+    "${in_pod[@]}" tar -C /tmp -xz <"$work/journal.tgz"
     "${in_pod[@]}" suanpan audit --backup $backup --journal /tmp/journal >"$work/audit" || fail "$(cat "$work/audit")"
     grep -E '^(acknowledged|missing|verdict)' "$work/audit"
     quietly "${in_pod[@]}" suanpan backup rehearse $backup
@@ -268,7 +273,7 @@ check_export() {
     window=$(suanpan window cut-off --json | jq .window)
     await says "window $window is complete" kubectl logs suanpan-export-0
     oversight sql --verify --csv "SELECT id FROM outcomes WHERE outcome = 'accepted'" | sort >"$work/exported"
-    on_load cat /tmp/journal | jq -r 'select(.outcome == "accepted") | .id' | sort -u >"$work/accepted"
+    tar -xzOf "$work/journal.tgz" | jq -r 'select(.outcome == "accepted") | .id' | sort -u >"$work/accepted"
     [ -s "$work/accepted" ] || fail "the journal has no accepted payment"
     comm -23 "$work/accepted" "$work/exported" >"$work/missing"
     [ ! -s "$work/missing" ] || fail "the archive lacks payments, such as $(head -n 1 "$work/missing")"
