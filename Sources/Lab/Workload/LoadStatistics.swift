@@ -12,7 +12,7 @@ struct LoadStatistics {
         var withAuthorisation: UInt64 = 0
         var notSent: UInt64 = 0
         var late: UInt64 = 0
-        /// Like `sent`, `accepted` to `conflicts` count only payments whose intended time is in the measured time.
+        /// The counts from here to `conflicts` leave out the payments that were due during the warm-up.
         fileprivate var accepted: UInt64 = 0
         fileprivate var declined: UInt64 = 0
         fileprivate var blamed: UInt64 = 0

@@ -13,7 +13,7 @@ package enum StorageCost {
     }
 
     /// The CPU seconds that a payment costs more on a node with a billion payments than on an empty one. Both figures
-    /// are from "A national day" in docs/concepts/performance.md. A follower only merges sorted runs, as with ascending
+    /// are from docs/internals/decisions/0034-runs.md. A follower only merges sorted runs, as with ascending
     /// ids. A leader also probes every filter, because ids that a gateway derives from references are random.
     static let fullFollower = 0.4e-6
     static let fullLeader = 4.2e-6
