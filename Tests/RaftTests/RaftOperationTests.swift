@@ -12,6 +12,43 @@ struct RaftOperationTests {
         return cluster
     }
 
+    // MARK: - Catching up
+
+    @Test("a leader sends all small entries that it has read for a follower, instead of reading them again")
+    func catchUpFromDisk() {
+        let cluster = Self.busy()
+        cluster.entriesPerRead = 500
+        cluster.crash(replica(3))
+        // The second leader begins a term in the middle of a read. A restart empties a replica's cache.
+        for leader in [1, 2] as [UInt32] {
+            for round in 0..<700 {
+                cluster.propose(leader, "\(round)")
+                cluster.settle()
+            }
+            for id in [replica(1), replica(2)] {
+                cluster.crash(id)
+                cluster.restart(id)
+            }
+            cluster.tick(replica(1), after: .seconds(1))
+            cluster.network.removeAll()
+            cluster.elect(2)
+        }
+        var reads = 0
+        var sent = 0
+        cluster.watch = {
+            if case .loadEntries = $1 { reads += 1 }
+            guard case .send(let message) = $1, case .append(let append) = message.body else { return }
+            #expect(append.entries.count <= Limits.maximumInflightEntries)
+            #expect(append.entries.first.map { $0.index == append.previousIndex.next } ?? true)
+            sent += append.entries.count
+        }
+        cluster.restart(replica(3))
+        cluster.run(.milliseconds(200))
+        #expect(cluster.disk(3).lastIndex == cluster.disk(2).lastIndex)
+        #expect(reads == 4, "one read for the probe, and three for the other entries")
+        #expect((1_400..<1_410).contains(sent))
+    }
+
     // MARK: - Connections
 
     /// Milliseconds from the end of the leader's connections to the next leader. A message takes 1 ms, a sync 2 ms.

@@ -40,6 +40,8 @@ final class ReplicaGroup {
     var watch: ((ReplicaID, RaftEffect) -> Void)?
     /// Snapshots are delivered at once unless a test turns this off.
     var deliversSnapshots = true
+    /// The most entries that one read from a leader's disk returns.
+    var entriesPerRead = 4
     private let genesis: Membership
 
     init(voters: [ReplicaID], learners: [ReplicaID] = [], seed: UInt64 = 1, preferred: NodeID? = nil) {
@@ -124,7 +126,7 @@ final class ReplicaGroup {
         case .loadEntries(let follower, let from, _):
             var entries: [RaftEntry] = []
             var index = from
-            while entries.count < 4, let entry = nodes[position].disk.entry(at: index) {
+            while entries.count < entriesPerRead, let entry = nodes[position].disk.entry(at: index) {
                 entries.append(entry)
                 index = index.next
             }

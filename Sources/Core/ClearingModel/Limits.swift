@@ -131,7 +131,7 @@ public enum Limits {
     /// When the connection to a leader breaks, the next voter requests pre-votes at once. Each of the others waits for
     /// this time, and then for a random time up to this.
     public static let disconnectElectionDelayMaximum = MonotonicTime.Span.milliseconds(15)
-    /// Entries that were sent to one follower and are not acknowledged yet.
+    /// Entries that were sent to one follower and are not acknowledged yet. One read from disk may come on top.
     public static let maximumInflightEntries = 64
     public static let maximumInflightBytes = 16 << 20
     /// Bytes of recent entries that a replica keeps in memory for its followers.

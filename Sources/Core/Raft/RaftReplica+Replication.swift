@@ -182,13 +182,28 @@ extension RaftReplica {
             let previousTerm = log.term(at: first.index.previous), areOurs(entries)
         {
             followers[position].loadFailedAt = nil
-            let message = oneMessage(of: entries, atMost: Limits.maximumInflightEntries)
-            sendAppend(position, previousTerm, message, &effects)
+            sendLoaded(position, previousTerm, entries, &effects)
         } else if usable, entries.isEmpty || entries[0].index == next {
             followers[position].loadFailedAt = self.now
         }
         sendAppends(position, &effects)
         finish(&effects)
+    }
+
+    /// Sends all entries of a read from disk, even beyond `Limits.maximumInflightEntries`. A light load leaves
+    /// thousands of small entries in one read, and those that are not sent now would have to be read again. A probe is
+    /// a single message.
+    private mutating func sendLoaded(
+        _ position: Int, _ previousTerm: Term, _ entries: [RaftEntry], _ effects: inout [RaftEffect]
+    ) {
+        var rest = entries[...]
+        var previousTerm = previousTerm
+        repeat {
+            let message = oneMessage(of: rest, atMost: Limits.maximumInflightEntries)
+            sendAppend(position, previousTerm, message, &effects)
+            previousTerm = message[message.count - 1].term
+            rest.removeFirst(message.count)
+        } while !rest.isEmpty && followers[position].state == .replicate
     }
 
     /// Whether entries from disk belong to this log: they must be consecutive and have the terms that the log has.

@@ -79,10 +79,11 @@ struct NewClusterOptions: ParsableArguments {
     @Option(help: "Node processes (default 3).") var nodes: Int?
     @Option(in: 1...Limits.maximumNodes, help: "How many of the nodes share each machine (default 1).")
     var nodesPerMachine: Int?
-    @Option(help: "Clearing shards (default 12).") var shards: Int?
+    @Option(help: "Clearing shards (default 12, but 2 for 'cluster run').") var shards: Int?
     @Option(help: "Replicas of each shard, an odd number (default 3; 1 on fewer nodes).") var replicas: Int?
     @Option(help: "Cities x data centres in each, as in 3x2 (default: by the number of nodes).") var sites: String?
-    @Option(help: "Generated participants (default 3000; 0 for an empty directory).") var participants: Int?
+    @Option(help: "Generated participants (default 3000, but 30 for 'cluster run'; 0 for an empty directory).")
+    var participants: Int?
     @Option(in: 0...8, help: "HTTPS gateways (default 1). They bring six more participants, usually 3001 to 3006.")
     var gateways: Int?
     @Option(help: "Closed business days whose payments are kept, 1 to 30 (default 2).") var retainedDays: Int?

@@ -113,7 +113,8 @@ extension NodeLog {
     }
 
     private static func addPart(_ ref: EntryRef, _ parts: inout [ReadJob.Part]) {
-        if let last = parts.last, Int(ref.length) < mergeBelow, last.refs.allSatisfy({ Int($0.length) < mergeBelow }),
+        // A large entry is alone in its part, so the first entry tells whether a part has one.
+        if let last = parts.last, Int(ref.length) < mergeBelow, Int(last.refs[0].length) < mergeBelow,
             Int(ref.offset) >= last.offset + last.count, Int(ref.offset) - (last.offset + last.count) <= mergeGap,
             ref.end - last.offset <= mergeSpan
         {
