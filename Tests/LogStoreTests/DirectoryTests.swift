@@ -223,6 +223,20 @@ import Testing
         for count in [0, 1, 40, 100] { #expect(read(Array(whole.prefix(count))) == nil) }
     }
 
+    @Test func aReadOfSmallEntriesIsLimitedByTheirNumber() {
+        let harness = LogHarness.fresh(segmentBytes: 1 << 20)
+        let written = (1...2_000).map { sample(UInt64($0), 1, bytes: 8) }
+        harness.log.append(written, shard: one)
+        harness.settle()
+        harness.log.read(
+            shard: one, from: LogIndex(1), maxBytes: 1 << 20, token: 9, ops: &harness.ops, events: &harness.events)
+        harness.settle()
+        var read: [RaftEntry] = []
+        for case .entries(9, let entries) in harness.takeEvents() { read += entries }
+        #expect(read == Array(written.prefix(512)))
+        #expect(harness.readAll(one, from: LogIndex(1), through: LogIndex(2_000)) == written)
+    }
+
     @Test func aSegmentGoesOnlyWhenNothingNeedsIt() throws {
         let harness = LogHarness.fresh(segmentBytes: 64 << 10)
         for i in 1...200 {

@@ -191,7 +191,7 @@ extension RaftReplica {
     }
 
     /// Sends all entries of a read from disk, even beyond `Limits.maximumInflightEntries`. A light load leaves
-    /// thousands of small entries in one read, and those that are not sent now would have to be read again. A probe is
+    /// hundreds of small entries in one read, and those that are not sent now would have to be read again. A probe is
     /// a single message.
     private mutating func sendLoaded(
         _ position: Int, _ previousTerm: Term, _ entries: [RaftEntry], _ effects: inout [RaftEffect]

@@ -81,7 +81,10 @@ extension NodeLog {
         var parts: [ReadJob.Part] = []
         var bytes = 0
         var index = from
-        while index <= extent.last, let ref = table.find(slot: slot, index: index) {
+        // A follower gets a whole read at once, and needs a sync for every `FileFormat.maximumBatchPayloads` entries.
+        // Its other shards wait behind these syncs, so a limit in bytes alone is not enough for small entries.
+        let maximumEntries = 512
+        while index <= extent.last, index - from < maximumEntries, let ref = table.find(slot: slot, index: index) {
             bytes += Int(ref.length)
             if !parts.isEmpty, bytes > maxBytes { break }
             Self.addPart(ref, &parts)

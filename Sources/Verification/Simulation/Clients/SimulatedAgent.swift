@@ -51,6 +51,7 @@ struct SimulatedAgent {
     private var stepsAt: UInt64 = 0
     private var sendsAt: UInt64 = 0
     private var hasDoneStep = false
+    private var isAway = false
     /// True in the liveness phase: the program runs all the time.
     private var isPrompt = false
 
@@ -92,9 +93,19 @@ struct SimulatedAgent {
         guard hasDoneStep, !isPrompt, random.oneIn(isRepairing ? 100 : 20) else { return false }
         stepsAt = now + (random.oneIn(6) ? 5_000_000 + random.below(30_000_000) : random.below(1_000_000))
         sendsAt = stepsAt
-        memory = Memory(agent: newAgent)
+        forget()
+        isAway = true
         return true
     }
+
+    /// Whether the program that has ended starts again now.
+    fileprivate mutating func returns(_ now: UInt64) -> Bool {
+        guard isAway, now >= stepsAt else { return false }
+        isAway = false
+        return true
+    }
+
+    fileprivate mutating func forget() { memory = Memory(agent: newAgent) }
 
     // MARK: Requests
 
@@ -221,6 +232,11 @@ extension SimulatedClient {
         if agent!.ends(world.now) {
             world.trace.add(.notice, at: world.now, node: 0, 0, "the settlement agent's program ends")
             return restart(in: world)
+        }
+        // If all nodes were replaced while the program was away, it starts with the workspace's new `topology.yaml`.
+        if agent!.returns(world.now), !knowsNode(of: world) {
+            agent!.forget()
+            return restart(in: world, with: world.map.topology)
         }
         let due = agent!.step(world.now)
         if case .visit = due {

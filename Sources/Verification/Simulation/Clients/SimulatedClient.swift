@@ -107,11 +107,15 @@ final class SimulatedClient {
         }
     }
 
-    /// The program has ended, and starts again with new connections.
-    func restart(in world: World) {
+    /// Whether the client knows a node of the newest map. A simulated cluster may replace all its nodes within a
+    /// second, and an idle client requests the map only every `ClientConfiguration.mapInterval`.
+    func knowsNode(of world: World) -> Bool { core.topology.nodes.contains { world.map.topology.node($0.id) != nil } }
+
+    /// The program has ended, and starts again with new connections. Without a topology, it keeps the one it had.
+    func restart(in world: World, with topology: ClusterTopology? = nil) {
         for index in wires.indices { close(index, in: world) }
         out = ClientOutput()
-        core = ClientCore(topology: core.topology, configuration: core.configuration, now: monotonic(world))
+        core = ClientCore(topology: topology ?? core.topology, configuration: core.configuration, now: monotonic(world))
         core.start(now: monotonic(world), &out)
     }
 

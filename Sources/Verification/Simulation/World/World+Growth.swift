@@ -52,7 +52,7 @@ extension World {
     func bringBack(_ fault: PlannedFault) {
         guard !isHealing else { return }
         var random = SeededRandom(seed: fault.seed)
-        let isKnown = clients.allSatisfy { $0.core.topology.nodes.contains { map.topology.node($0.id) != nil } }
+        let isKnown = clients.allSatisfy { $0.knowsNode(of: self) }
         guard isKnown, !disaster.wantsRecovery,
             let machine = spares.filter({ $0.replica != nil }).randomElement(using: &random)
         else {
