@@ -43,6 +43,14 @@ struct GrowthTests {
         #expect(story.result.coverage.rows.contains { $0.invariant == "KeptEntries" && $0.checks >= 9 })
     }
 
+    @Test("settles although its only node was replaced and lost while the settlement agent was away")
+    func agentReturnsToOtherNodes() throws {
+        let story = Story(World(parameters: WorldParameters(seed: 76_100_074, profile: .ledger)))
+        let left = try #require(story.lines("the settlement agent's program ends").first)
+        let dropped = try #require(story.lines(.nodeDropped).first)
+        #expect(left.at < dropped.at && story.result.violation == nil)
+    }
+
     @Test("takes a removed replica back at once, and finds no entry lost")
     func backAtOnce() {
         let story = Story(World(parameters: WorldParameters(seed: 1, script: .replicaReturnsAtOnce)))
