@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-/// tmux shows what a person sees of the demo. `ExampleTests` runs it without a terminal.
+/// tmux shows what a person sees of the demo. `ExperimentExampleTests` runs it without a terminal.
 struct DemoTerminalTests {
     @Test func oneScreenThatEndsWithASummary() throws {
         let window = try DemoWindow(environment: "", flags: "--keep")

@@ -2,14 +2,11 @@ import Foundation
 import Testing
 
 extension TimedProcesses {
-    /// How often leaders are killed; a longer series is for figures.
-    private static let kills = ProcessInfo.processInfo.environment["SUANPAN_KILLS"].flatMap { Int($0) } ?? 2
-
+    /// Each shard of the killed node serves again. `suanpan bench --case failover` judges how soon.
     @Test func aKilledLeaderUnderLoad() throws {
         let cluster = try LocalCluster.up(nodes: 3, shards: 4)
         defer { cluster.end() }
-        var pauses: [Double] = []
-        for round in 1...Self.kills {
+        for round in 1...2 {
             let load = try Load(cluster, rate: 2_000, seconds: 5, seed: round)
             try load.awaitSecond(1)
             let victim = try #require(try cluster.leader(of: round % 4 + 1))
@@ -26,13 +23,9 @@ extension TimedProcesses {
             #expect(Set(lines.map(\.id)).count == lines.count, "one line a payment")
             let found = Journal.pauses(lines, shards: led, since: sent, after: gone)
             #expect(found.count == led.count, "shards \(led) that node \(victim) led: pauses \(found)")
-            pauses += found.map(\.milliseconds)
             print("kill of node \(victim), leader of \(led): pauses", found)
             try cluster.expectValid(journal: load.journal, acknowledged: lines)
         }
-        pauses.sort()
-        print("pauses of \(Self.kills) kills: median \(pauses[pauses.count / 2]) ms, longest \(pauses.last!) ms")
-        #expect(pauses.last! < 5_000)
     }
 
     @Test func everyNodeKilledAtOnceUnderLoad() throws {

@@ -47,12 +47,21 @@ final class LocalCluster {
         return binary
     }
 
+    /// Tests build payment ids from today's date, so the business day must not change under them. The first use of this
+    /// value in a process waits for midnight, if that is closer than the four minutes that a file of tests may take.
+    private static let waitForNearMidnight: Void = {
+        let midnight = Payment(sequence: 1).id.day.next.start(offsetMinutes: 480)
+        let date = Date(timeIntervalSince1970: Double(midnight.milliseconds) / 1_000)
+        if date.timeIntervalSinceNow < 240 { Thread.sleep(until: date) }
+    }()
+
     /// A directory without a cluster.
     ///
     /// - Parameter diskMegabytes: puts the cluster on a file system of its own of this size, in memory and seen by its
     ///   commands only.
     /// - Parameter ownNetwork: the nodes have a loopback of their own, on which `cut` works.
     init(diskMegabytes: Int? = nil, ownNetwork: Bool = false) throws {
+        Self.waitForNearMidnight
         let binary = try Self.binary()
         root = "\(NSTemporaryDirectory())suanpan-\(UUID().uuidString)"
         path = root + "/cluster"

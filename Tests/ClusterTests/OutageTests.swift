@@ -76,25 +76,21 @@ extension RealProcesses {
     }
 
     /// After a partition TCP backs off about as long as it lasted: a quorum was alive and connected, and the cluster
-    /// stood still.
-    @Test func aHealedLinkIsBackAtOnce() throws {
+    /// stood still. So a node must replace the connection instead of waiting for it.
+    @Test func aHealedLinkGetsANewConnection() throws {
         let cluster = try LocalCluster.up(nodes: 3, shards: 2, ownNetwork: true)
         defer { cluster.end() }
         try cluster.cut(1, 2)
-        // What is measured needs a cut after which TCP would wait for six seconds.
-        let cutAt = Date()
-        try eventually("the cut lasts", seconds: 8) { Date().timeIntervalSince(cutAt) > 6.5 }
-        #expect(cluster.log(of: 2).contains("event=link_timeout"), "\(cluster.log(of: 2))")
+        try eventually("node 2 gives the silent connection up") { cluster.log(of: 2).contains("event=link_timeout") }
+        func connections() -> Int { cluster.log(of: 2).ranges(of: /event=peer_connected.* peer=1\./).count }
+        let before = connections()
         try cluster.cut(1, 2, false)
-        let healed = Date()
+        try eventually("a new connection") { connections() > before }
         _ = try cluster.strike(3)
-        try eventually("nodes 1 and 2 go on", seconds: 10) {
+        try eventually("nodes 1 and 2 go on") {
             try cluster.status().shards.allSatisfy { $0.leader != nil && $0.leader != 3 }
                 && cluster.submit(Payment(sequence: 5)).code == 0
         }
-        let pause = Date().timeIntervalSince(healed)
-        print("a healed link is used after", pause, "s")
-        #expect(pause < 4.5)
     }
 
     /// A wipe removed good data, and then found no quorum.

@@ -2,7 +2,7 @@ import Foundation
 import Testing
 
 /// `suanpan plan` with very short trials. How they end depends on what else the machine does, so no test expects a
-/// certain rate or verdict.
+/// certain rate.
 extension TimedProcesses {
     private static let generous = ["--slo", "p50=2s", "--errors", "10%"]
 
@@ -10,21 +10,28 @@ extension TimedProcesses {
         let place = try DiskPlace()
         defer { place.end() }
         let (file, page) = ("\(place.clusters)/run.json", "\(place.clusters)/page.html")
-        let flags = ["--budget", "30s", "--peak", "100", "--out", file, "--report", page] + Self.generous
-        let outcome = try place.launch(["plan"] + flags).wait(seconds: 300)
-        #expect(outcome.out.hasPrefix(outcome.code == 0 ? "Buy 3 machines" : "No advice: the self-check"), "\(outcome)")
+        func plan(budget: String) throws -> Outcome {
+            let flags = ["--budget", budget, "--peak", "100", "--out", file, "--report", page] + Self.generous
+            return try place.launch(["plan"] + flags).wait(seconds: 300)
+        }
+        // One stall of the machine can spoil a trial of a second. So a failed self-check gets a longer budget.
+        var outcome = try plan(budget: "30s")
+        for budget in ["60s", "120s"] where outcome.out.contains(/^No advice: (the self-check|too few)/) {
+            print(outcome.out)
+            outcome = try plan(budget: budget)
+        }
+        try #require(outcome.code == 0 && outcome.out.hasPrefix("Buy 3 machines"), "\(outcome)")
         #expect(try place.leftovers == ["page.html", "run.json"])
 
         let other = try place.run(["plan", "--from", file, "--survive", "city+machine", "--json"])
         let forecast = try JSONDecoder().decode(PlanResult.self, from: Data(other.out.utf8)).forecast
-        #expect(other.code == outcome.code && forecast.selfCheck.runs.count == 3, "\(other)")
+        #expect(other.code == 0 && forecast.selfCheck.runs.count == 3, "\(other)")
         // Bytes do not depend on the machine's speed. A payment has two records of about a hundred bytes.
         #expect((150...350).contains(forecast.model.peerBytes.perLeader), "\(forecast.model)")
-        if let command = forecast.command {
-            let words = command.split(separator: " ").dropFirst().map(String.init)
-            let made = try place.run(words + ["--dir", "\(place.clusters)/advised"])
-            #expect(made.code == 0 && command.contains("--replicas 5"), "\(made)")
-        }
+        let command = try #require(forecast.command, "\(other)")
+        let words = command.split(separator: " ").dropFirst().map(String.init)
+        let made = try place.run(words + ["--dir", "\(place.clusters)/advised"])
+        #expect(made.code == 0 && command.contains("--replicas 5"), "\(made)")
         let comparison = try place.run(["chaos", "report", file, file, "--output", page])
         #expect(comparison.code == 0, "\(comparison)")
     }

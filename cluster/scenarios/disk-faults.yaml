@@ -1,4 +1,4 @@
-# Do payments continue if a disk stalls, is full, is slow, or fails? CI runs this for every change.
+# Do payments continue if a disk stalls, is full, is slow, or fails?
 version: 1
 name: disk-faults
 cluster: {nodes: 3, shards: 6}

@@ -1,4 +1,4 @@
-# Do payments continue through partitions, latency and connection resets? CI runs this for every change.
+# Do payments continue through partitions, latency and connection resets?
 version: 1
 name: network-faults
 cluster: {nodes: 3, shards: 6}

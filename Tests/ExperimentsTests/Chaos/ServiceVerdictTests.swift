@@ -79,6 +79,15 @@ struct ServiceVerdictTests {
         #expect(BenchText.report([run]).contains("not served: 11,877 without an outcome"))
     }
 
+    @Test(arguments: [(500.0, [String]()), (501.0, ["fault 1 stopped a shard for 0.501 s; the limit is 0.500 s"])])
+    func theBenchmarkLimitsAFailover(milliseconds: Double, expected: [String]) {
+        let found = failures {
+            $0.scenario = CaseTests.named("failover")
+            $0.outages = EvaluationSample.outages([milliseconds])
+        }
+        #expect(found == expected)
+    }
+
     @Test func anOutageNeedsNoFault() {
         #expect(
             failures { $0.outages += EvaluationSample.outages([5_100], at: 8) }

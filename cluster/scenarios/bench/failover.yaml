@@ -14,3 +14,4 @@ faults:
   - {at: 26s, kill: leader:busiest, for: 500ms}
   - {at: 29s, kill: leader:busiest, for: 500ms}
   - {at: 32s, kill: leader:busiest, for: 500ms}
+expect: {kill: {outage: 500ms}}
