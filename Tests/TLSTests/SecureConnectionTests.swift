@@ -53,6 +53,9 @@ private final class Side {
         channel = EmbeddedChannel(handler: connection)
     }
 
+    /// An open channel and its handlers keep each other alive.
+    deinit { _ = try? channel.finish(acceptAlreadyClosed: true) }
+
     func activate() throws { try channel.connect(to: SocketAddress(ipAddress: "127.0.0.1", port: 1)).wait() }
 
     func deliver(to other: Side) throws -> Int {
@@ -187,7 +190,7 @@ struct SecureConnectionTests {
         let (client, server) = try joined()
         var random = SeededRandom(seed: seed)
         server.connection.queueLimit = 20_000
-        server.recorder.onReceived = { connection in
+        server.recorder.onReceived = { [unowned server] connection in
             connection.send([.bytes(Array(server.recorder.received.suffix(from: server.recorder.answered)))])
             server.recorder.answered = server.recorder.received.count
         }

@@ -6,7 +6,8 @@ import Testing
 
 @Suite("Checkpoints between an authorisation request and its response")
 struct ReservationCheckpointTests {
-    private let driver = ReservationTests.driver()
+    /// `damage` restores a ledger for each byte of the state. With the usual options, nearly all bytes are ceilings.
+    private let driver = ReservationTests.driver(ceilings: 4)
     /// Institution 6 debits bank 1. All of them count under one daily cap of 600.
     private let requests = (UInt64(1)...4).map {
         payment(1, 2, 100, sequence: $0, instructing: 6).withAuthorisation(timeout: 30)

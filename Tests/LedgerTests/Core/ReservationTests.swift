@@ -8,8 +8,10 @@ import Testing
 @Suite("A payment that waits for authorisation")
 struct ReservationTests {
     /// Banks 1 to 5 with 1,000 each, a participant that bank 1 sponsors, and institution 6, which may debit the banks.
-    static func driver(reservations: Int = Limits.reservations) -> ShardDriver {
-        let driver = ShardDriver(options: LedgerOptions(reservations: reservations))
+    static func driver(reservations: Int = Limits.reservations, ceilings: Int = Limits.ceilings) -> ShardDriver {
+        var options = LedgerOptions(reservations: reservations)
+        options.ceilings = ceilings
+        let driver = ShardDriver(options: options)
         let banks = (1...5).map { bank($0, netDebitCap: 1_000) }
         let institution = Participant(id: ParticipantID(6), kind: .paymentInstitution, currency: 156, netDebitCap: 0)
         let permission = Permission(
