@@ -17,7 +17,7 @@ let sources: [Target] = [
     library("Core/Ledger", imports: "ClearingModel", "Wire"),
     library("Core/Meters", imports: "ClearingModel", "Wire"),
     library("Core/Raft", imports: "ClearingModel", "Wire", "DequeModule"),
-    library("Core/Growth", imports: "ClearingModel", "Wire"),
+    coldLibrary("Core/Growth", imports: "ClearingModel", "Wire"),
     library("Core/LogStore", imports: "ClearingModel", "FileFormats", "Ledger", "Raft", "Wire"),
     library("Core/Backup", imports: "ClearingModel", "FileFormats", "Growth", "Ledger", "LogStore", "Raft", "Wire"),
     library(
@@ -214,6 +214,7 @@ let tests: [Target] = [
         "Settlement", "Text", "ToolTestKit", "Wire"),
     test("ProductsTests", imports: "ClearingModel", "Codes", "Products"),
     test("RaftTests", isOptimised: true, resources: [.copy("Scripts")], imports: "ClearingModel", "Raft", "Wire"),
+    test("SanitizerTests", isOptimised: true),
     test(
         "SettlementTests", imports: "ClearingModel", "ClientCore", "ISO20022", "Ledger", "Settlement", "TestKit",
         "Text", "ToolTestKit", "Wire"),
@@ -273,6 +274,13 @@ if Context.environment["SUANPAN_BUILD"] == "fuzz" {
         .executableTarget(
             name: module("Fuzzer"), dependencies: ["GatewayModel", "Settlement"].map(dependency), path: "Tests/Fuzzer",
             exclude: ["Seeds"], swiftSettings: [.unsafeFlags(["-parse-as-library"])]))
+}
+
+// The annotations call ThreadSanitizer, so no other build can link them.
+if Context.environment["SUANPAN_BUILD"] == "tsan" {
+    package.targets.append(
+        .target(name: module("CMutexAnnotations"), path: "Tests/CMutexAnnotations", publicHeadersPath: "."))
+    for target in package.targets where target.isTest { target.dependencies.append(dependency("CMutexAnnotations")) }
 }
 
 // SwiftPM rebuilds a target only if a direct dependency has changed. So each target also depends on what its

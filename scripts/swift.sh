@@ -7,10 +7,12 @@
 #
 # An option before the command chooses the kind of build. Each kind has a folder of its own.
 #
-#   none     .build/release       optimises all but the cold libraries of Package.swift
+#   none     .build/release       optimises all but the cold libraries of Package.swift and of scripts/quick-swiftc.sh
 #   --debug  .build/check/debug   optimises nothing, and compiles only the files that an edit affects
 #   --full   .build/full/release  optimises everything, and has debug information: for `make release` and for profiles
-#   --fuzz   .build/fuzz/debug    for scripts/fuzz.sh. Only a debug build checks the bounds of unsafe buffers
+#   --fuzz   .build/fuzz/debug    for scripts/fuzz.sh. A debug build checks the bounds of unsafe buffers
+#   --asan   .build/asan/release  has AddressSanitizer. It is optimised, or the random histories would take too long
+#   --tsan   .build/tsan/debug    has ThreadSanitizer
 set -euo pipefail
 cd "$(dirname "$0")/.."
 fail() { echo "$*" | fold --spaces >&2; exit 64; }
@@ -19,6 +21,8 @@ case ${1:-} in
     --debug) SUANPAN_BUILD=debug scratch=.build/check configuration=debug information=none && shift ;;
     --full) SUANPAN_BUILD=full scratch=.build/full configuration=release information=dwarf && shift ;;
     --fuzz) SUANPAN_BUILD=fuzz scratch=.build/fuzz configuration=debug information=none && shift ;;
+    --asan) SUANPAN_BUILD=asan scratch=.build/asan configuration=release information=dwarf && shift ;;
+    --tsan) SUANPAN_BUILD=tsan scratch=.build/tsan configuration=debug information=dwarf && shift ;;
     *) SUANPAN_BUILD=quick scratch=.build configuration=release information=none ;;
 esac
 # Sources without a repository of their own have no commit, unless the caller names it in SUANPAN_COMMIT.
@@ -28,7 +32,34 @@ if [ -e .git ] && commit=$(git rev-parse --short=12 HEAD 2>/dev/null); then
 fi
 # For Package.swift.
 export SUANPAN_BUILD SUANPAN_COMMIT
-build=(swift build --scratch-path "$scratch" --configuration "$configuration" -debug-info-format "$information")
+
+# Runs `swift build` for the chosen kind of build. The arguments are further options.
+build() {
+    local command=(swift build --scratch-path "$scratch" --configuration "$configuration")
+    case $SUANPAN_BUILD in
+        quick)
+            install_quick_compiler
+            # Whoever has chosen a compiler with SWIFT_EXEC keeps it.
+            command=(env "SWIFT_EXEC=${SWIFT_EXEC:-$PWD/.build/toolchain/bin/swiftc}" "${command[@]}")
+            ;;
+        asan)
+            # The sanitizer cannot see a view that overruns inside its allocation, so unsafe buffers check their bounds
+            # as in a debug build. The default linker would print 150 warnings about the sanitizer's symbols.
+            command+=(--sanitize address -Xswiftc -assert-config -Xswiftc Debug -Xswiftc -use-ld=lld)
+            ;;
+        tsan) command+=(--sanitize thread) ;;
+    esac
+    "${command[@]}" -debug-info-format "$information" "$@"
+}
+
+# SwiftPM looks for the toolchain's libraries in ../lib, from the compiler's real path. So the script that stands in
+# for the compiler is copied into a folder with that layout.
+install_quick_compiler() {
+    local libraries
+    libraries=$(swiftc -print-target-info | sed -n 's|.*"runtimeResourcePath": "\(.*\)/swift".*|\1|p')
+    install --compare -D scripts/quick-swiftc.sh .build/toolchain/bin/swiftc
+    ln -sfn "$libraries" .build/toolchain/lib
+}
 
 # Provides the programs that a test target runs.
 prepare() {
@@ -37,7 +68,7 @@ prepare() {
         ISO20022 | Settlement) scripts/prerequisites.sh xmllint:libxml2-utils ;;
         Oversight) scripts/duckdb.sh ;;
         Simulation)
-            "${build[@]}" --product simulator
+            build --product simulator
             export SUANPAN_SIMULATOR=$PWD/$scratch/$configuration/simulator
             ;;
         Cluster)
@@ -57,7 +88,7 @@ prepare() {
 case ${1:-} in
     build)
         scripts/prerequisites.sh
-        exec "${build[@]}" "${@:2}"
+        build "${@:2}"
         ;;
     test)
         export SUANPAN_TESTS=${2:-}
@@ -68,10 +99,10 @@ case ${1:-} in
         done
         scripts/prerequisites.sh python3:python3
         for target in ${SUANPAN_TESTS//,/ }; do prepare "$target"; done
-        "${build[@]}" --product suanpanPackageTests
+        build --product suanpanPackageTests
         # The clusters of the tests do not belong in the list that `suanpan cluster list` shows.
         export XDG_STATE_HOME=$PWD/.build/state
         exec scripts/run-tests.py "$scratch/$configuration/suanpanPackageTests.xctest" "${@:3}"
         ;;
-    *) fail "usage: $0 [--debug | --full] build OPTIONS... | test TARGETS OPTIONS..." ;;
+    *) fail "usage: $0 [--debug | --full | --asan | --tsan] build OPTIONS... | test TARGETS OPTIONS..." ;;
 esac

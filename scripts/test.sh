@@ -2,5 +2,5 @@
 # Runs the tests that need no cluster. scripts/verify.sh runs those with real and with simulated clusters.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-targets=$(basename --suffix Tests Tests/*Tests | grep -vxE 'Cluster|Simulation' | paste -sd,)
+targets=$(basename --suffix Tests Tests/*Tests | grep -vxE 'Cluster|Sanitizer|Simulation' | paste -sd,)
 exec scripts/swift.sh test "$targets" "$@"
