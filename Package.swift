@@ -110,8 +110,8 @@ let sources: [Target] = [
         "Verification/simulator", imports: "CPlatform", "ClearingModel", "CommandSupport", "Configuration", "Faults",
         "Simulation", "Text", "ArgumentParser"),
     program(
-        "Verification/microbench", imports: "CPlatform", "ClearingModel", "Ledger", "LogStore", "Raft", "TLS", "Wire",
-        "NIOCore"),
+        "Verification/microbench", imports: "CPlatform", "ClearingModel", "ClientCore", "Engine", "Ledger", "LogStore",
+        "Raft", "TLS", "Wire", "NIOCore"),
 
     // Local processes, load, simulated parties and experiments.
     coldLibrary(

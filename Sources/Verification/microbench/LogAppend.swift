@@ -45,12 +45,11 @@ extension Microbenchmark {
     }
 
     /// The completions of an empty disk.
-    private static func answer(_ kind: DiskOperation.Kind) -> DiskCompletion.Result {
+    static func answer(_ kind: DiskOperation.Kind) -> DiskCompletion.Result {
         switch kind {
         case .list: .names([])
         case .read: .bytes(.empty)
         case .freeSpace: .number(1 << 40)
-        case .open(_, create: false): .failed(DiskError(code: 2, message: "no such file"))
         default: .done
         }
     }

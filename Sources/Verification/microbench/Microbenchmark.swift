@@ -6,7 +6,8 @@ import SuanpanWire
 /// One benchmark. It prepares its data and returns the work to measure.
 struct Microbenchmark: Sendable {
     var name: String
-    /// Returns the work to measure, which is always for `count` payments.
+    var payments = count
+    /// Returns the work to measure, which is for so many `payments`.
     var prepare: @Sendable () -> () -> Void
 
     static let all = [
@@ -21,6 +22,8 @@ struct Microbenchmark: Sendable {
         Microbenchmark(name: "log-append", prepare: logAppend),
         Microbenchmark(name: "tls-seal") { tls(isOpen: false) },
         Microbenchmark(name: "tls-open") { tls(isOpen: true) },
+        Microbenchmark(name: "whole-path") { wholePath(payments: count, round: 2_000) },
+        Microbenchmark(name: "round-of-ten", payments: 2_500) { wholePath(payments: 2_500, round: 10) },
     ]
 
     static let count = 32_000
@@ -28,7 +31,7 @@ struct Microbenchmark: Sendable {
     static let cluster = ClusterID(high: 1, low: 2)
 
     /// Payments that are spread over participants as in a generated population.
-    static func payments(_ population: Population) -> [Instruction] {
+    static func payments(_ population: Population, count: Int = count) -> [Instruction] {
         var random = SeededRandom(seed: 7)
         let banks = population.banks
         return (1...UInt64(count)).map { sequence in

@@ -6,6 +6,7 @@ import Glibc
 ///     microbench            all parts, in CPU nanoseconds
 ///     microbench NAME       one part
 ///     microbench --list     the names
+///     microbench --prepare  only prepares the data, for tools that count a whole process
 ///
 /// `scripts/microbench.sh` runs each part under callgrind and compares the number of instructions with the limits in
 /// `scripts/microbench.txt`. The number of instructions is the same in every run, the time is not.
@@ -14,7 +15,8 @@ import Glibc
 @inline(never)
 func measured(_ body: () -> Void) { body() }
 
-let wanted = Array(CommandLine.arguments.dropFirst())
+let onlyPrepares = CommandLine.arguments.contains("--prepare")
+let wanted = CommandLine.arguments.dropFirst().filter { $0 != "--prepare" }
 if wanted == ["--list"] {
     Microbenchmark.all.forEach { print($0.name) }
     exit(0)
@@ -26,9 +28,10 @@ guard wanted.allSatisfy({ name in chosen.contains { $0.name == name } }) else {
 }
 for benchmark in chosen {
     let body = benchmark.prepare()
+    if onlyPrepares { continue }
     let before = suanpan_thread_cpu_nanoseconds()
     measured(body)
     let nanoseconds = suanpan_thread_cpu_nanoseconds() - before
-    let count = Microbenchmark.count
+    let count = benchmark.payments
     print("\(benchmark.name) \(count) payments \(Double(nanoseconds * 10 / UInt64(count)) / 10) ns each")
 }
