@@ -11,10 +11,11 @@ import PackageDescription
 let sources: [Target] = [
     // Sans-IO: no clock, socket, file, thread or random source.
     cLibrary("Core/CChecksum"),
+    systemLibrary("Core/CPrefetch"),
     library("Core/ClearingModel"),
     library("Core/Wire", imports: "CChecksum", "ClearingModel"),
     library("Core/FileFormats", imports: "ClearingModel", "Wire"),
-    library("Core/Ledger", imports: "ClearingModel", "Wire"),
+    library("Core/Ledger", imports: "CPrefetch", "ClearingModel", "Wire"),
     library("Core/Meters", imports: "ClearingModel", "Wire"),
     library("Core/Raft", imports: "ClearingModel", "Wire", "DequeModule"),
     coldLibrary("Core/Growth", imports: "ClearingModel", "Wire"),
@@ -120,7 +121,7 @@ let sources: [Target] = [
         "SystemPackage"),
     library(
         "Lab/Workload", imports: "CPlatform", "ClearingModel", "ClientCore", "CommandSupport", "SuanpanClient", "Text",
-        "Wire", "Histogram", "NIOCore", "NIOPosix"),
+        "Wire", "DequeModule", "Histogram", "NIOCore", "NIOPosix"),
     library(
         "Lab/SimulatedBanks", imports: "ClearingModel", "ClientCore", "CommandSupport", "SuanpanClient", "TestAccounts",
         "Text", "Wire", "Workload", "DequeModule", "NIOCore", "NIOPosix"),

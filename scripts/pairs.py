@@ -34,10 +34,9 @@ def run(program, command):
         whole = children_cpu_seconds() - before
         try:
             output = json.loads(ended.stdout)
-            if "runs" in output:
-                record = output["runs"][0]
-            else:
-                record = json.loads(Path(folder, output["directory"], "run.json").read_text())
+            if "directory" in output:
+                output = json.loads(Path(folder, output["directory"], "run.json").read_text())
+            record = output["runs"][0]
         except (ValueError, LookupError, OSError):
             sys.exit(f"pairs: {program} has left no record of a run:\n{ended.stderr}")
     if ended.returncode != 0:

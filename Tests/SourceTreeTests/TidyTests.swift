@@ -17,7 +17,9 @@ struct TidyTests {
         "Codes/PrintedCode.swift",
     ]
     /// What a sans-IO target may import besides the others.
-    private static let pureModules = ["CChecksum", "CJansson", "CQREncode", "DequeModule", "Synchronization"]
+    private static let pureModules = [
+        "CChecksum", "CJansson", "CPrefetch", "CQREncode", "DequeModule", "Synchronization",
+    ]
 
     /// Words that have no place in a sans-IO target, with what to use instead.
     private static let forbidden: [(pattern: String, instead: String)] = [

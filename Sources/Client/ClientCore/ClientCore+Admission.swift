@@ -12,7 +12,6 @@ extension ClientCore {
     mutating func offer(_ slot: Int32, isNewWork: Bool, _ now: MonotonicTime, _ out: inout ClientOutput) {
         guard isNewWork else { return dispatch(slot, now, &out) }
         let route = Int(slab.entries[Int(slot)].route)
-        slab.entries[Int(slot)].offeredAt = now
         if admissions[route].queue.isEmpty, admissions[route].hasRoom { return admit(slot, now, &out) }
         if configuration.sheds, case let oldest = admissions[route].queue.head, oldest != Pending.none,
             admissions[route].shedsAtOnce(queuedAt: slab.entries[Int(oldest)].offeredAt, now: now)
@@ -80,5 +79,8 @@ extension ClientCore {
 }
 
 extension Instruction {
-    var isNewWork: Bool { act == .payment && kind?.isCash != true }
+    @inline(__always) var isNewWork: Bool {
+        act == .payment && kindCode != InstructionKind.deposit.rawValue
+            && kindCode != InstructionKind.withdrawal.rawValue
+    }
 }

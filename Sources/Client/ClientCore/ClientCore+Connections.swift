@@ -86,7 +86,7 @@ extension ClientCore {
         if !wasOpen { connections[index].usesMappedAddress.toggle() }
         connections[index].retryAt = now + backoff(connections[index].failures, atMost: configuration.reconnectMaximum)
         decoders[index] = FrameDecoder()
-        outputs[index].bytes.removeAll(keepingCapacity: true)
+        outputs[index].truncate(to: 0)
         let isReachable = connections.contains { $0.node == node && $0.phase == .ready && !$0.isSuspect }
         if wasOpen || !isReachable { forgetLeader(node) }
         // A node ends all its connections when it joins.

@@ -12,12 +12,11 @@ extension ClientCore {
         _ instruction: Instruction, identity: Int = 0, deadline: MonotonicTime, token: UInt64, now: MonotonicTime,
         _ out: inout ClientOutput
     ) -> Bool {
-        guard let slot = slab.allocate() else { return false }
-        let index = Int(slot)
-        slab.records[index] = instruction
-        slab.entries[index].bytes = Int32(FrameHeader.size + 8 + Instruction.size)
-        let route = Int32(topology.slots.route(instruction.id).rawValue)
-        begin(slot, identity: identity, route: route, token: token, deadline: deadline, now)
+        let route = Int(topology.slots.route(instruction.id).rawValue)
+        guard let slot = begin(identity: identity, route: route, token: token, deadline: deadline, now) else {
+            return false
+        }
+        slab.records[Int(slot)] = instruction
         offer(slot, isNewWork: instruction.isNewWork, now, &out)
         return true
     }
@@ -31,19 +30,24 @@ extension ClientCore {
         now: MonotonicTime, _ out: inout ClientOutput
     ) -> Int {
         var taken = 0
-        for position in instructions.indices {
-            let route = Int(topology.slots.route(instructions[position].id).rawValue)
+        while taken < instructions.count {
+            let shard = topology.slots.route(instructions[taken].id)
+            let route = Int(shard.rawValue)
             if openBatch[route] == Pending.none {
-                guard let slot = slab.allocate() else { break }
-                begin(slot, identity: identity, route: Int32(route), token: token, deadline: deadline, now)
+                guard let slot = begin(identity: identity, route: route, token: token, deadline: deadline, now) else {
+                    break
+                }
                 slab.entries[Int(slot)].isBatch = true
                 openBatch[route] = slot
                 touchedRoutes.append(Int32(route))
             }
+            // Neighbours are often for the same shard, and are then copied together.
             let slot = Int(openBatch[route])
-            slab.batches[slot].records.append(instructions[position])
-            slab.batches[slot].positions.append(UInt32(position))
-            taken += 1
+            let limit = min(instructions.count, taken + Limits.maximumRecords - slab.batches[slot].records.count)
+            var end = taken + 1
+            while end < limit, topology.slots.route(instructions[end].id) == shard { end += 1 }
+            slab.batches[slot].append(taken..<end, of: instructions)
+            taken = end
             if slab.batches[slot].records.count == Limits.maximumRecords { close(batchOf: Int32(route), now, &out) }
         }
         for route in touchedRoutes { close(batchOf: route, now, &out) }
@@ -75,29 +79,29 @@ extension ClientCore {
             if nodes[position].isAbsent { doubtMap(now) }
             route = topology.placements.count + position
         }
-        guard let slot = slab.allocate() else { return false }
+        guard let slot = begin(identity: identity, route: route, token: token, deadline: deadline, now) else {
+            return false
+        }
         slab.entries[Int(slot)].type = R.frameType
         slab.entries[Int(slot)].replyType = R.Reply.frameType
         slab.entries[Int(slot)].isBatch = true
         slab.entries[Int(slot)].repeatable = repeatable
         slab.entries[Int(slot)].bytes = Int32(FrameHeader.size + body.count)
-        slab.batches[Int(slot)].body = body.bytes
-        begin(slot, identity: identity, route: Int32(route), token: token, deadline: deadline, now)
+        slab.batches[Int(slot)].body = body.take()
         dispatch(slot, now, &out)
         return true
     }
 
+    /// Returns the slot of a new request, whose timer runs; `nil` if `maximumPending` requests are pending.
     private mutating func begin(
-        _ slot: Int32, identity: Int, route: Int32, token: UInt64, deadline: MonotonicTime, _ now: MonotonicTime
-    ) {
+        identity: Int, route: Int, token: UInt64, deadline: MonotonicTime, _ now: MonotonicTime
+    ) -> Int32? {
         precondition(identity >= 0 && identity < identityCount, "an identity of this client")
-        let index = Int(slot)
-        slab.entries[index].state = .held
-        slab.entries[index].identity = Int32(truncatingIfNeeded: identity)
-        slab.entries[index].route = route
-        slab.entries[index].token = token
-        slab.entries[index].deadline = deadline
+        let request = Pending(
+            identity: Int32(identity), route: Int32(route), token: token, deadline: deadline, offeredAt: now)
+        guard let slot = slab.insert(request) else { return nil }
         wheel.set(slot, due: min(deadline, now + configuration.resendAfter), &slab.entries)
+        return slot
     }
 
     private mutating func close(batchOf route: Int32, _ now: MonotonicTime, _ out: inout ClientOutput) {

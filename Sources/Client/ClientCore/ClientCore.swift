@@ -128,10 +128,9 @@ package struct ClientCore {
             connections[index].isDirty = false
             let count = outputs[index].count
             guard count > 0 else { continue }
+            body(connection, outputs[index].take())
             // The next flush is likely to be as large as this one.
-            var bytes = WireWriter(reserving: count + count / 4)
-            swap(&bytes.bytes, &outputs[index].bytes)
-            body(connection, bytes.bytes)
+            outputs[index].reserve(count + count / 4)
         }
         dirty.removeAll(keepingCapacity: true)
         rotation &+= 1

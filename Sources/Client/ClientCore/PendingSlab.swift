@@ -40,8 +40,8 @@ struct Pending {
     var admitted: Int32 = 0
     /// Its contents are in `PendingSlab.batches`. Otherwise its single record is in `PendingSlab.records`.
     var isBatch = false
-    var bytes: Int32 = 0
-    // Links of the lane's queue while the request waits. A free slot uses `next` for the free list.
+    var bytes = Int32(Submit.singleFrameBytes)
+    // Links of the lane's queue while the request waits.
     var previous = Pending.none
     var next = Pending.none
     // Links of its bucket in the timer wheel.
@@ -62,6 +62,11 @@ struct Batch {
     var positions: [UInt32] = []
     var body: [UInt8] = []
 
+    mutating func append(_ range: Range<Int>, of instructions: UnsafeBufferPointer<Instruction>) {
+        records.append(contentsOf: UnsafeBufferPointer(rebasing: instructions[range]))
+        positions.append(contentsOf: UInt32(range.lowerBound)..<UInt32(range.upperBound))
+    }
+
     mutating func clear() {
         records.removeAll(keepingCapacity: true)
         positions.removeAll(keepingCapacity: true)
@@ -69,38 +74,52 @@ struct Batch {
     }
 }
 
-/// All pending requests by slot, with a list of free slots. Slot and generation together are the request's id.
+/// All pending requests by slot. Slot and generation together are the request's id.
+///
+/// The slots are used in a circle that is a quarter longer than needed. So requests that are sent together are
+/// neighbours in memory, and the processor reads them ahead. A list of free slots would scatter them.
 struct PendingSlab {
     var entries: [Pending] = []
     var records: [Instruction] = []
     var batches: [Batch] = []
     private(set) var used = 0
     let capacity: Int
-    private var free = Pending.none
-    private let blank = Instruction.queryOrVoid(.none)
+    /// The search for a free slot continues here.
+    private var cursor = 0
 
     init(capacity: Int) {
-        precondition(capacity >= 1 && capacity < Int(Int32.max), "pending requests")
+        precondition(capacity >= 1 && capacity < Int(Int32.max / 2), "pending requests")
         self.capacity = capacity
     }
 
-    /// A free slot with default values; `nil` if `capacity` requests are pending.
-    mutating func allocate() -> Int32? {
-        if free != Pending.none {
-            let slot = free
-            free = entries[Int(slot)].next
-            let generation = entries[Int(slot)].generation
-            entries[Int(slot)] = Pending()
-            entries[Int(slot)].generation = generation
-            used += 1
-            return slot
-        }
-        guard entries.count < capacity else { return nil }
-        entries.append(Pending())
-        records.append(blank)
-        batches.append(Batch())
+    /// Puts a request into a free slot; `nil` if `capacity` requests are pending.
+    @inline(__always)
+    mutating func insert(_ request: Pending) -> Int32? {
+        guard used < capacity else { return nil }
+        let slot = freeSlot()
+        var request = request
+        request.state = .held
+        request.generation = entries[slot].generation
+        entries[slot] = request
         used += 1
-        return Int32(entries.count - 1)
+        return Int32(slot)
+    }
+
+    private mutating func freeSlot() -> Int {
+        let end = used + used / 4 + 1
+        var slot = cursor
+        while true {
+            if slot >= end { slot = 0 }
+            if slot == entries.count {
+                entries.append(Pending())
+                records.append(Instruction.queryOrVoid(.none))
+                batches.append(Batch())
+            }
+            if entries[slot].state == .free { break }
+            slot += 1
+        }
+        cursor = slot + 1
+        return slot
     }
 
     mutating func release(_ slot: Int32) {
@@ -109,8 +128,6 @@ struct PendingSlab {
         if entries[index].isBatch { batches[index].clear() }
         entries[index].state = .free
         renew(slot)
-        entries[index].next = free
-        free = slot
         used -= 1
     }
 

@@ -274,6 +274,7 @@ extension ClientDriver: SecureConnectionDelegate {
         }
         let link = try SecureConnection(context: identities[identity].tls, buffers: buffers, delegate: self)
         link.token = UInt64(connection.rawValue)
+        link.receiveLargePieces()
         links[Int(connection.rawValue)] = link
         return link
     }

@@ -158,7 +158,7 @@ struct Envelope<Head: WireValue> {
         head.encode(into: &writer)
         writer.patch(u32: UInt32(writer.count - 40), at: 12)
         writer.u32(writer.checksum(from: 0))
-        return Slab(writer.bytes)
+        return Slab(writer)
     }
 
     /// - Parameter map: the file must belong to its cluster.

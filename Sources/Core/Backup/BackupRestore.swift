@@ -110,7 +110,7 @@ package struct BackupRestore {
             offset: UInt64(offset)
         ).encode(into: &writer)
         writer.raw(bytes)
-        return Slab(writer.bytes)
+        return Slab(writer)
     }
 
     /// As many entries of one term as fit in a frame.

@@ -101,7 +101,7 @@ extension WireValue {
     package var slab: Slab {
         var writer = WireWriter()
         encode(into: &writer)
-        return Slab(writer.bytes)
+        return Slab(writer)
     }
 
     /// `nil` if the bytes are no such value.

@@ -43,7 +43,8 @@ public enum CertificateHolder: Hashable, Sendable, CustomStringConvertible {
 public struct Authority: Hashable, Sendable {
     public var node: NodeID?
     /// In ascending order.
-    public private(set) var participants: [ParticipantID]
+    public var participants: [ParticipantID] { named.members }
+    @usableFromInline let named: ParticipantSet
     public var operatorName: String?
     public var regulatorName: String?
     public var backupName: String?
@@ -59,7 +60,7 @@ public struct Authority: Hashable, Sendable {
             case .backup(let name): backupName = name
             }
         }
-        self.participants = participants.sorted()
+        named = ParticipantSet(participants.sorted())
     }
 
     /// The account that a node charges this holder's work to. The first participant stands for all of the certificate,
@@ -72,12 +73,9 @@ public struct Authority: Hashable, Sendable {
 
     /// Whether this holder may send instructions for `participant`. Operators move no money; regulators only read.
     ///
-    /// O(log participants): a node checks this for each payment, and a certificate may name thousands of participants.
+    /// O(1): a node checks this for each payment, and a certificate may name thousands of participants.
     @inlinable
-    public func mayInstruct(_ participant: ParticipantID) -> Bool {
-        let position = participants.partitionPoint { $0 < participant }
-        return position < participants.count && participants[position] == participant
-    }
+    public func mayInstruct(_ participant: ParticipantID) -> Bool { named.contains(participant) }
 
     /// Whether this holder may see a payment's outcome: as debtor, instructing participant, operator or regulator.
     @inlinable

@@ -116,7 +116,7 @@ public struct Instruction: Hashable, Sendable {
 
     /// An authorisation response has the kind of its payment. `nil` for a kind or an act that
     /// this version does not support.
-    @inlinable public var kind: InstructionKind? {
+    @inlinable @inline(__always) public var kind: InstructionKind? {
         guard let act else { return nil }
         return InstructionKind(rawValue: act.isEnd ? kindCode & 31 : kindCode)
     }
@@ -148,7 +148,7 @@ public struct Instruction: Hashable, Sendable {
 
     /// The approval of this reserved payment: the same bytes with another act. For a signing, use
     /// `accepting(agreement:)`.
-    public var accepting: Instruction { with(.accept) }
+    @inlinable public var accepting: Instruction { with(.accept) }
 
     /// The decline of this reserved payment. The reason is one of `Outcome.declineReasons`.
     public func rejecting(_ reason: Outcome) -> Instruction {
@@ -164,6 +164,7 @@ public struct Instruction: Hashable, Sendable {
     public var expiring: Instruction { with(.expire) }
 
     /// The same bytes with another act.
+    @inlinable
     package func with(_ act: Act) -> Instruction {
         var record = self
         record.kindCode = act.rawValue << 5 | kindCode & 31
@@ -208,6 +209,27 @@ extension Instruction {
         guard relatedID == .none || relatedID.isBill, !id.isNote else { return .notSupported }
         if id.debtor == .none || id.instructing == .none { return .malformed }
         return authorisationError(act)
+    }
+
+    /// Whether this is a plain payment without a bill, and ``error`` is `nil`. Nearly every record is such a payment or
+    /// its approval. The check reads only a few fields, so a record in a buffer need not be copied for it.
+    @inlinable @inline(__always)
+    package var isPlainPayment: Bool {
+        guard isPlain(.payment) else { return false }
+        return needsAuthorisation ? timeoutOrReason &- 1 < Limits.longestTimeout : timeoutOrReason == 0
+    }
+
+    /// Whether this approves a plain payment without a bill, and ``error`` is `nil`.
+    @inlinable @inline(__always)
+    package var isPlainApproval: Bool { isPlain(.accept) && needsAuthorisation }
+
+    @inlinable @inline(__always)
+    func isPlain(_ act: Act) -> Bool {
+        let kind = kindCode ^ act.rawValue << 5
+        return kind >= InstructionKind.agreementDebit.rawValue && kind <= InstructionKind.qrConsumerPresented.rawValue
+            && authorisedBy.rawValue <= AuthorisingSide.creditor.rawValue
+            && relatedID.parties | relatedID.dayAndSequence == 0 && !id.isNote && id.debtor != .none
+            && id.instructing != .none
     }
 
     /// Checks the fields of an authorisation request or response.

@@ -165,10 +165,10 @@ public enum Outcome: UInt8, Sendable, CaseIterable, Comparable {
     @inlinable public var blamesBank: Bool {
         self == .debtorTimeout || self == .creditorTimeout || self == .debtorOffline || self == .creditorOffline
     }
-    public var isAccepted: Bool { self == .accepted }
+    @inlinable public var isAccepted: Bool { self == .accepted }
     /// Whether the ledger keeps this outcome for the id. It keeps nothing for the ids of a day that is not open, and
     /// nothing for authorisation responses and notes that come at the wrong time.
-    public var isKept: Bool {
+    @inlinable public var isKept: Bool {
         self != .dayNotOpen && self != .dayClosed && self != .notReserved && self != .notFailed
     }
 

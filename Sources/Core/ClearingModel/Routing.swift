@@ -10,6 +10,8 @@ public struct SlotMap: Hashable, Sendable {
     public private(set) var shards: [ShardID]
     /// The pinned participants, in ascending order of ids.
     public private(set) var pins: [Pin]
+    /// The participants of `pins`, in the same order.
+    @usableFromInline let pinned: ParticipantSet
 
     public struct Pin: Hashable, Sendable {
         /// A direct participant. Those that it sponsors go with it.
@@ -45,6 +47,7 @@ public struct SlotMap: Hashable, Sendable {
             return ShardID(UInt16(target + 1))
         }
         self.pins = pins.sorted { $0.participant < $1.participant }
+        pinned = ParticipantSet(self.pins.map(\.participant))
     }
 
     /// Builds a map from stored parts. `nil` if the number of slots, a shard, a pin or the order of the pins is wrong.
@@ -56,6 +59,7 @@ public struct SlotMap: Hashable, Sendable {
         else { return nil }
         self.shards = shards
         self.pins = pins
+        pinned = ParticipantSet(pins.map(\.participant))
     }
 
     /// The shard that decides the transactions of this debtor with this sequence. For an indirect participant it is the
@@ -63,13 +67,7 @@ public struct SlotMap: Hashable, Sendable {
     @inlinable
     public func route(_ participant: ParticipantID, sequence: UInt64) -> ShardID {
         let participant = participant.direct
-        var low = 0
-        var high = pins.count
-        while low < high {
-            let middle = (low + high) / 2
-            if pins[middle].participant < participant { low = middle + 1 } else { high = middle }
-        }
-        if low < pins.count, pins[low].participant == participant { return pins[low].shard }
+        if let position = pinned.position(of: participant) { return pins[position].shard }
         return shards[Self.slot(of: participant)]
     }
 

@@ -23,13 +23,7 @@ extension Engine {
         guard phase != .failed, let connection = links.connections[id], !connection.isClosing else { return }
         context.metrics.bytesReceived += UInt64(bytes.count)
         connection.heardAt = self.now
-        let error = connection.decoder.feed(bytes) { header, payload in
-            connection.frameBegan = nil
-            guard !connection.isClosing else { return }
-            dispatch(header, payload, connection)
-            dispatchEvents()
-        }
-        if let error {
+        if let error = dispatchFrames(in: bytes, connection, &singleSubmits) {
             context.metrics.malformedFrames += 1
             links.refuseAndClose(connection, error.refusal, "\(error)")
         }
@@ -85,6 +79,35 @@ extension Engine {
     package var slowReaders: [ConnectionID] { payments.subscriptions.slow.map(\.id) }
 
     // MARK: Frames
+
+    /// Single submits wait for the next other frame, or for the end of the bytes. So each shard sees all frames in the
+    /// order in which they were sent.
+    private func dispatchFrames(
+        in bytes: UnsafeRawBufferPointer, _ connection: Connection, _ singles: inout SingleSubmits
+    ) -> FrameError? {
+        var isClient = connection.isOpenClient
+        var hasEndedFrame = false
+        let error = connection.decoder.feed(bytes) { header, payload in
+            hasEndedFrame = true
+            if isClient, singles.add(header, payload) { return }
+            dispatch(&singles, connection)
+            guard !connection.isClosing else { return }
+            dispatch(header, payload, connection)
+            dispatchEvents()
+            isClient = connection.isOpenClient
+        }
+        dispatch(&singles, connection)
+        if hasEndedFrame { connection.frameBegan = nil }
+        return error
+    }
+
+    private func dispatch(_ singles: inout SingleSubmits, _ connection: Connection) {
+        guard !singles.isEmpty else { return }
+        singles.drain { records, requests in
+            payments.submit(singles: records, requests: requests, connection)
+            dispatchEvents()
+        }
+    }
 
     private func dispatch(_ header: FrameHeader, _ body: UnsafeRawBufferPointer, _ connection: Connection) {
         do throws(WireError) {

@@ -31,6 +31,8 @@ package final class Engine: NodePart {
     private var watchedAt = MonotonicTime(0)
     /// The last reply to a `cluster` request, and the loop iteration in which it was written.
     var clusterDescription: (iteration: UInt64, body: [UInt8]) = (0, [])
+    /// Empty outside of `received`. It is kept for its memory.
+    var singleSubmits: SingleSubmits
 
     package init(configuration: EngineConfiguration, now: MonotonicTime, wall: WallTime) {
         Limits.check()
@@ -41,6 +43,7 @@ package final class Engine: NodePart {
         copies = Copies(context, links, replicas)
         placement = Placement(context, links, replicas, payments, copies)
         notices = Notices(context, links, replicas, payments)
+        singleSubmits = SingleSubmits(shardCount: replicas.groups.shardCount)
     }
 
     // MARK: A loop iteration

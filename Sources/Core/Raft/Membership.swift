@@ -107,7 +107,7 @@ extension Membership {
     package func encoded() -> Slab {
         var writer = WireWriter(reserving: 4 + 8 * (voters.count + learners.count))
         encode(into: &writer)
-        return Slab(writer.bytes)
+        return Slab(writer)
     }
 
     package init(decoding reader: inout WireReader) throws(WireError) {

@@ -143,13 +143,13 @@ public struct DirectoryChangeRequest: Request, Hashable {
         for change in changes {
             var writer = WireWriter(reserving: 128)
             change.encode(into: &writer)
-            if writer.bytes.count > room || requests.last?.changes.count == changesAtOnce {
+            if writer.count > room || requests.last?.changes.count == changesAtOnce {
                 requests.append(.blank)
                 // The rest is for the section's header and the number of changes.
                 room = Limits.maximumSectionBytes - 64
             }
             requests[requests.count - 1].changes.append(change)
-            room -= writer.bytes.count
+            room -= writer.count
         }
         return requests
     }

@@ -70,7 +70,7 @@ public struct Subscribe: ClientMessage, Hashable {
 
 /// The notification of one payment. In memory it has the same bytes as in a frame.
 public struct PaymentNotification: Hashable, Sendable {
-    public static let size = Decision.size + Instruction.size
+    @inlinable public static var size: Int { Decision.size + Instruction.size }
 
     /// The outcome, and where and when it was decided. The status is always `decided`.
     public var decision: Decision
@@ -131,16 +131,27 @@ public struct FeedFrame {
         request: UInt64, shard: ShardID, isExpired: Bool = false, lostAfter: WallTime? = nil, next: Ordinal,
         epoch: Epoch = .zero, lines: [UInt8], into writer: inout WireWriter
     ) {
-        let (count, rest) = lines.count.quotientAndRemainder(dividingBy: PaymentNotification.size)
+        encodeHead(
+            request: request, shard: shard, isExpired: isExpired, lostAfter: lostAfter, next: next, epoch: epoch,
+            lineBytes: lines.count, into: &writer)
+        lines.withUnsafeBytes { writer.raw($0) }
+    }
+
+    /// Appends what precedes the lines of a frame. The caller sends so many bytes of lines after it.
+    public static func encodeHead(
+        request: UInt64, shard: ShardID, isExpired: Bool, lostAfter: WallTime?, next: Ordinal, epoch: Epoch,
+        lineBytes: Int, into writer: inout WireWriter
+    ) {
+        let (count, rest) = lineBytes.quotientAndRemainder(dividingBy: PaymentNotification.size)
         precondition(rest == 0 && count <= maximumLines, "a frame has up to 2,048 whole lines")
-        writer.frame(.feed, request: request) { frame in
-            frame.id(shard)
-            frame.u16((isExpired ? 1 : 0) | (lostAfter == nil ? 0 : 2))
-            frame.u16(UInt16(count))
-            frame.id(epoch)
-            frame.id(next)
-            if let lostAfter { frame.id(lostAfter) }
-            lines.withUnsafeBytes { frame.raw($0) }
-        }
+        let start = writer.count
+        writer.frameHeader(length: 0, type: .feed, request: request)
+        writer.id(shard)
+        writer.u16((isExpired ? 1 : 0) | (lostAfter == nil ? 0 : 2))
+        writer.u16(UInt16(count))
+        writer.id(epoch)
+        writer.id(next)
+        if let lostAfter { writer.id(lostAfter) }
+        writer.patch(u32: UInt32(writer.count - start + lineBytes), at: start)
     }
 }

@@ -26,11 +26,12 @@ struct RecordsFrameHead: BitwiseCopyable {
             length: UInt32(MemoryLayout<RecordsFrameHead>.size + records.count), type: type.rawValue,
             version: writer.version.rawValue, request: request, shard: shard.rawValue, delay: delay,
             count: UInt32(count))
-        withUnsafeBytes(of: head) { writer.raw($0) }
+        writer.value(head)
         writer.raw(records)
     }
 
     /// Reads the 8 bytes after the frame header, and returns the records without copying them.
+    @inline(__always)
     static func decode(
         _ body: UnsafeRawBufferPointer, recordSize: Int, isReply: Bool = false
     ) throws(WireError) -> (shard: ShardID, count: Int, records: UnsafeRawBufferPointer) {
@@ -53,12 +54,22 @@ public struct Submit {
     /// `count` × 128 bytes. They are valid as long as the bytes of the frame.
     public let records: UnsafeRawBufferPointer
 
-    public static func decode(_ body: UnsafeRawBufferPointer) throws(WireError) -> Submit {
-        let (shard, count, records) = try RecordsFrameHead.decode(body, recordSize: Instruction.size)
-        return Submit(shard: shard, count: count, records: records)
+    /// The length of a frame with one record.
+    @inlinable public static var singleFrameBytes: Int { FrameHeader.size + 8 + Instruction.size }
+
+    /// - Precondition: `records` contains whole records.
+    public init(shard: ShardID, records: UnsafeRawBufferPointer) {
+        self.shard = shard
+        self.records = records
+        count = records.count / Instruction.size
     }
 
-    @inlinable
+    public static func decode(_ body: UnsafeRawBufferPointer) throws(WireError) -> Submit {
+        let (shard, _, records) = try RecordsFrameHead.decode(body, recordSize: Instruction.size)
+        return Submit(shard: shard, records: records)
+    }
+
+    @inlinable @inline(__always)
     public subscript(_ index: Int) -> Instruction {
         precondition(index >= 0 && index < count, "record outside the request")
         return records.loadUnaligned(fromByteOffset: index * Instruction.size, as: Instruction.self)

@@ -152,10 +152,6 @@ extension WireWriter {
     /// Appends only a header. The rest of the frame is a slab, which is sent after the header without copying.
     @inlinable
     public mutating func frameHeader(length: Int, type: FrameType, request: UInt64) {
-        u32(UInt32(length))
-        u8(type.rawValue)
-        id(version)
-        u16(0)
-        u64(request)
+        value((UInt32(length), type.rawValue, version.rawValue, UInt16(0), request))
     }
 }

@@ -59,6 +59,7 @@ public struct FrameDecoder {
         switch pending.withUnsafeBytes(FrameHeader.parse) {
         case .failure(let error): return .failure(error)
         case .success(let header):
+            pending.reserveCapacity(header.length)
             take(header.length - pending.count, from: &rest)
             return .success(pending.count == header.length ? header : nil)
         }

@@ -19,7 +19,7 @@ public struct OutputQueue {
     @usableFromInline var open = WireWriter()
     /// First capacity of the buffer. It follows the size of the last one, so a buffer usually needs one allocation.
     @usableFromInline var firstBytes = 480
-    private static let smallSlab = 1_024
+    private static let smallPart = 1_024
 
     public init() {}
 
@@ -34,16 +34,27 @@ public struct OutputQueue {
 
     @inlinable
     public mutating func write(_ body: (inout WireWriter) -> Void) {
-        if open.count == 0 { open.bytes.reserveCapacity(firstBytes) }
+        if open.count == 0 { open.reserve(firstBytes) }
         body(&open)
     }
 
     /// Appends a copy of the bytes in `writer`.
-    public mutating func write(_ writer: WireWriter) { write { open in writer.bytes.withUnsafeBytes { open.raw($0) } } }
+    public mutating func write(_ writer: WireWriter) { write { open in writer.withBytes { open.raw($0) } } }
+
+    /// Appends the bytes of `writer`, and leaves it empty. Many bytes are not copied: their memory moves here.
+    public mutating func move(_ writer: inout WireWriter) {
+        if writer.count <= Self.smallPart {
+            write(writer)
+            return writer.truncate(to: 0)
+        }
+        closeOpen()
+        closedBytes += writer.count
+        closed.append(.bytes(writer.take()))
+    }
 
     /// Appends a slab without copying it. Only a small slab is copied, because a part of its own would cost more.
     public mutating func write(_ slab: Slab) {
-        if slab.count <= Self.smallSlab { return write { $0.raw(slab.bytes) } }
+        if slab.count <= Self.smallPart { return write { $0.raw(slab.bytes) } }
         closeOpen()
         closed.append(.slab(slab))
         closedBytes += slab.count
@@ -60,9 +71,8 @@ public struct OutputQueue {
 
     private mutating func closeOpen() {
         guard open.count > 0 else { return }
-        closed.append(.bytes(open.bytes))
         closedBytes += open.count
         firstBytes = min(max(open.count + open.count / 4, firstBytes / 2, 480), 64 << 10)
-        open.bytes = []
+        closed.append(.bytes(open.take()))
     }
 }

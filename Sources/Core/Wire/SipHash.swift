@@ -26,6 +26,8 @@ public struct SipHash: Hashable, Sendable {
         case refunds = 4
         /// The senders that share a ceiling.
         case ceilings = 5
+        /// The ordinals of reserved payments.
+        case reservations = 6
     }
 
     /// The hash for one purpose. Its key is made from the secret, and reveals nothing about other keys.

@@ -29,6 +29,8 @@ public struct Slab: @unchecked Sendable {
 
     public init(_ bytes: [UInt8]) { self = bytes.withUnsafeBytes { Slab(copying: $0) } }
 
+    public init(_ writer: WireWriter) { self = writer.withBytes { Slab(copying: $0) } }
+
     public static let empty = Slab([UInt8]())
 
     // This does not use `header`, because Swift would check for exclusive access on every call.

@@ -35,7 +35,7 @@ public struct WireReader {
 
     @inlinable public var left: Int { bytes.count - offset }
 
-    @inlinable
+    @inlinable @inline(__always)
     mutating func integer<T: FixedWidthInteger & BitwiseCopyable>(_: T.Type) throws(WireError) -> T {
         let size = MemoryLayout<T>.size
         guard bytes.count - offset >= size else { throw .truncated(wanted: size, left: left) }
@@ -64,7 +64,7 @@ public struct WireReader {
     }
 
     /// The next `count` bytes. They are not copied.
-    @inlinable
+    @inlinable @inline(__always)
     public mutating func raw(_ count: Int) throws(WireError) -> UnsafeRawBufferPointer {
         guard count >= 0, left >= count else { throw .truncated(wanted: count, left: left) }
         let part = UnsafeRawBufferPointer(rebasing: bytes[offset..<offset + count])

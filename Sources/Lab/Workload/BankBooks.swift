@@ -1,3 +1,4 @@
+import DequeModule
 import SuanpanClearingModel
 import SuanpanText
 import SuanpanWire
@@ -7,67 +8,113 @@ import SuanpanWire
 package struct BankBooks: Sendable {
     /// A debit or a credit.
     private struct Booking {
-        let time: WallTime
         let amount: UInt64
-        let window: UInt32
-        let participant: ParticipantID
-        let shard: ShardID
+        /// The position of the participant in `known`.
+        let account: Int32
         let isDebit, isAuthorised: Bool
     }
 
+    /// What one subscription has booked from one log entry.
+    private struct Entry {
+        let shard: ShardID
+        let time: WallTime
+        let window: UInt32
+        var bookings: [Booking]
+    }
+
     /// A loss can take back at least so many bookings.
-    private static let recentBookings = 1 << 21
+    private static let recentBookings = 1 << 22
 
     /// Accepted payments that a bank has approved.
     package private(set) var authorised = 0
     package private(set) var refunds: [PaymentNotification] = []
-    private var windows: [UInt32: [ParticipantID: SettlementRow]] = [:]
-    private var recent: [Booking] = []
+    /// The participants that have bookings.
+    private var known: ParticipantSet = []
+    /// The sums of each window, in the order of `known`.
+    private var windows: [UInt32: [(debits: UInt128, credits: UInt128)]] = [:]
+    private var recent = Deque<Entry>()
+    private var recentCount = 0
 
     package init() {}
 
     /// - Parameter participants: those whom the subscription covers.
-    package mutating func book(_ lines: [PaymentNotification], for participants: Set<ParticipantID>) {
-        if recent.count > 2 * Self.recentBookings { recent.removeFirst(Self.recentBookings) }
-        for line in lines where line.payment.kind?.isPayment == true && line.payment.amount > 0 {
-            let payment = line.payment
-            let window = line.decision.window.rawValue
-            let role = line.role(of: participants)
+    package mutating func book(_ lines: [PaymentNotification], for participants: ParticipantSet) {
+        var rest = lines[...]
+        while let first = rest.first?.decision {
+            let ofEntry = rest.prefix {
+                ($0.decision.shard, $0.decision.ledgerTime, $0.decision.window)
+                    == (first.shard, first.ledgerTime, first.window)
+            }
+            rest = rest.dropFirst(ofEntry.count)
+            let bookings = bookings(in: ofEntry, for: participants)
+            guard !bookings.isEmpty else { continue }
+            let window = first.window.rawValue
             // The shards forget their old reports too.
             if windows[window] == nil { windows[window &- UInt32(Limits.keptReports)] = nil }
-            func book(_ participant: ParticipantID, isDebit: Bool) {
-                let booking = Booking(
-                    time: line.decision.ledgerTime, amount: payment.amount, window: window, participant: participant,
-                    shard: line.decision.shard, isDebit: isDebit, isAuthorised: isDebit && payment.act == .accept)
-                recent.append(booking)
-                add(booking, times: 1)
-            }
-            if role.contains(.debits) { book(payment.id.debtor, isDebit: true) }
-            if role.contains(.credits) { book(payment.creditor, isDebit: false) }
-            if role.contains(.debits), payment.kind == .refund { refunds.append(line) }
+            add(bookings, in: window, times: 1)
+            recent.append(Entry(shard: first.shard, time: first.ledgerTime, window: window, bookings: bookings))
+        }
+        while let oldest = recent.first?.bookings.count, recentCount - oldest >= Self.recentBookings {
+            recent.removeFirst()
+            recentCount -= oldest
         }
     }
 
-    /// Takes back what these participants have booked from a shard after a ledger time.
-    package mutating func lose(_ shard: ShardID, after time: WallTime, for participants: Set<ParticipantID>) {
-        func isLost(_ one: Booking) -> Bool {
-            one.shard == shard && one.time > time && participants.contains(one.participant)
+    /// Also notes the refunds among the lines.
+    private mutating func bookings(
+        in lines: ArraySlice<PaymentNotification>, for participants: ParticipantSet
+    ) -> [Booking] {
+        var bookings: [Booking] = []
+        bookings.reserveCapacity(lines.count + lines.count / 4)
+        for line in lines where line.payment.kind?.isPayment == true && line.payment.amount > 0 {
+            let amount = line.payment.amount
+            let role = line.role(of: participants)
+            if role.contains(.debits) {
+                let account = Int32(known.insert(line.payment.id.debtor))
+                let isAuthorised = line.payment.act == .accept
+                bookings.append(Booking(amount: amount, account: account, isDebit: true, isAuthorised: isAuthorised))
+                if line.payment.kind == .refund { refunds.append(line) }
+            }
+            if role.contains(.credits) {
+                let account = Int32(known.insert(line.payment.creditor))
+                bookings.append(Booking(amount: amount, account: account, isDebit: false, isAuthorised: false))
+            }
         }
-        for booking in recent.filter(isLost) { add(booking, times: -1) }
-        recent.removeAll(where: isLost)
+        return bookings
+    }
+
+    /// Takes back what these participants have booked from a shard after a ledger time.
+    package mutating func lose(_ shard: ShardID, after time: WallTime, for participants: ParticipantSet) {
+        let isLost = known.members.map(participants.contains)
+        for at in recent.indices where recent[at].shard == shard && recent[at].time > time {
+            add(recent[at].bookings.filter { isLost[Int($0.account)] }, in: recent[at].window, times: -1)
+            recent[at].bookings.removeAll { isLost[Int($0.account)] }
+        }
         refunds.removeAll {
             $0.decision.shard == shard && $0.decision.ledgerTime > time && participants.contains($0.payment.id.debtor)
         }
     }
 
-    private mutating func add(_ booking: Booking, times: Int) {
-        let change = UInt128(truncatingIfNeeded: Int128(booking.amount) * Int128(times))
-        if booking.isDebit {
-            windows[booking.window, default: [:]][booking.participant, default: .blank].debits &+= change
-        } else {
-            windows[booking.window, default: [:]][booking.participant, default: .blank].credits &+= change
+    private mutating func add(_ bookings: [Booking], in window: UInt32, times: Int) {
+        var sums = windows.removeValue(forKey: window) ?? []
+        sums += repeatElement((debits: 0, credits: 0), count: known.members.count - sums.count)
+        for booking in bookings {
+            let change = UInt128(truncatingIfNeeded: Int128(booking.amount) &* Int128(times))
+            let account = Int(booking.account)
+            if booking.isDebit { sums[account].debits &+= change } else { sums[account].credits &+= change }
+            if booking.isAuthorised { authorised += times }
         }
-        if booking.isAuthorised { authorised += times }
+        windows[window] = sums
+        recentCount += times * bookings.count
+    }
+
+    private func booked(in window: UInt32) -> [ParticipantID: SettlementRow] {
+        var rows: [ParticipantID: SettlementRow] = [:]
+        for (participant, sums) in zip(known.members, windows[window] ?? []) {
+            rows[participant, default: .blank].debits = sums.debits
+            rows[participant, default: .blank].credits = sums.credits
+        }
+        return rows
     }
 
     /// After a loss, one report may have a lost credit, and another one its correction. So this compares the net
@@ -75,7 +122,7 @@ package struct BankBooks: Sendable {
     package func difference(from rows: [SettlementRow], in together: ClosedRange<UInt32>) -> String? {
         var excess: [ParticipantID: Int128] = [:]
         for row in rows { excess[row.participant, default: 0] -= row.net }
-        for window in together { for (id, row) in windows[window] ?? [:] { excess[id, default: 0] += row.net } }
+        for window in together { for (id, row) in booked(in: window) { excess[id, default: 0] += row.net } }
         return excess.filter { $0.value != 0 }.keys.min().map {
             "the books of participant \($0) differ from the ledger by \(excess[$0]!) minor units in windows "
                 + "\(together.lowerBound) to \(together.upperBound)"
@@ -84,7 +131,7 @@ package struct BankBooks: Sendable {
 
     /// The first participant whose books differ from the reports of all shards; `nil` = none.
     package func difference(from rows: [SettlementRow], in window: WindowID) -> String? {
-        let own = windows[window.rawValue] ?? [:]
+        let own = booked(in: window.rawValue)
         let ledger = Dictionary(rows.map { ($0.participant, $0) }) { $1 }
         func text(_ row: SettlementRow?) -> String {
             "debits of \(Money(row?.debits ?? 0, currency: Population.currency)) and credits of "

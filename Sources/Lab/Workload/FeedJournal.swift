@@ -23,18 +23,21 @@ package final class FeedJournal: Sendable {
     /// - Parameters:
     ///   - subscriber: a number for each subscription.
     ///   - participants: those whom the subscription covers.
-    package func receive(_ part: NotificationBatch, at subscriber: Int = 0, for participants: Set<ParticipantID>) {
+    package func receive(_ part: NotificationBatch, at subscriber: Int = 0, for participants: ParticipantSet) {
         state.withLock { state in
-            let file = state.file
-            if let time = part.lostAfter?.rawValue {
-                file.buffer += "{\"lostAfter\":\(time),\"shard\":\(part.shard),\"subscriber\":\(subscriber)}\n".utf8
+            func write(_ format: inout JournalFormat, to buffer: inout WireWriter) {
+                if let time = part.lostAfter?.rawValue {
+                    let line = "{\"lostAfter\":\(time),\"shard\":\(part.shard),\"subscriber\":\(subscriber)}\n"
+                    Array(line.utf8).withUnsafeBytes { buffer.raw($0) }
+                }
+                for line in part.lines {
+                    format.append(
+                        line.payment.id, .decided(line.decision), shard: part.shard, roles: line.role(of: participants),
+                        subscriber: subscriber, to: &buffer)
+                }
             }
-            for line in part.lines {
-                state.format.append(
-                    line.payment.id, .decided(line.decision), shard: part.shard, roles: line.role(of: participants),
-                    subscriber: subscriber, to: &file.buffer)
-                file.lineEnded()
-            }
+            write(&state.format, to: &state.file.buffer)
+            state.file.lineEnded()
             state.lines += UInt64(part.lines.count)
         }
     }
@@ -45,7 +48,8 @@ package final class FeedJournal: Sendable {
 
 extension PaymentNotification {
     /// What these participants are in the payment. Only the instructing participant is notified of a rejected one.
-    package func role(of participants: Set<ParticipantID>) -> FeedFilter {
+    @inline(__always)
+    package func role(of participants: ParticipantSet) -> FeedFilter {
         var role: FeedFilter = []
         if participants.contains(payment.id.instructing) { role.insert(.instructed) }
         guard decision.outcomeCode == Outcome.accepted.rawValue else { return role }

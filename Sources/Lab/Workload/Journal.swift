@@ -19,7 +19,7 @@ final class LineFile {
     }
 
     let path: String
-    var buffer: [UInt8] = []
+    var buffer = WireWriter()
     private let descriptor: Int32
     private let writer = NIOThreadPool(numberOfThreads: 1)
     private let shared = Shared()
@@ -28,7 +28,7 @@ final class LineFile {
         self.path = path
         descriptor = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o644)
         guard descriptor >= 0 else { throw .file(path: path, action: "write", code: errno) }
-        buffer.reserveCapacity(Self.chunkBytes + 4_096)
+        buffer.reserve(2 * Self.chunkBytes)
         writer.start()
     }
 
@@ -39,11 +39,10 @@ final class LineFile {
     }
 
     private func handOver() {
-        guard !buffer.isEmpty else { return }
+        guard buffer.count > 0 else { return }
         while shared.queued.load(ordering: .relaxed) > Self.maximumQueuedBytes { usleep(1_000) }
-        let bytes = buffer
-        buffer = []
-        buffer.reserveCapacity(Self.chunkBytes + 4_096)
+        let bytes = buffer.take()
+        buffer.reserve(2 * Self.chunkBytes)
         shared.queued.add(bytes.count, ordering: .relaxed)
         let shared = shared
         let descriptor = descriptor
@@ -139,78 +138,134 @@ final class KeptJournal {
 /// A payment that a subscriber was notified of also has the field `roles`: what its participants are in the payment.
 /// All but the first subscriber add their number, as `subscriber`.
 struct JournalFormat {
+    /// The longest line has about 270 bytes. Pieces are copied with their unused rest.
+    private static let lineRoom = 512
+
+    /// A part of a line that many lines have in common.
+    private struct Piece {
+        private(set) var bytes = SIMD64<UInt8>()
+        private(set) var count = 0
+
+        init(_ text: String = "") {
+            for byte in text.utf8 {
+                bytes[count] = byte
+                count += 1
+            }
+        }
+
+        init(_ write: (inout Line) -> Void) {
+            withUnsafeTemporaryAllocation(byteCount: lineRoom, alignment: 8) { memory in
+                var line = Line(memory: memory)
+                write(&line)
+                precondition(line.count <= bytes.scalarCount, "a piece has up to 64 bytes")
+                bytes = memory.loadUnaligned(as: SIMD64<UInt8>.self)
+                count = line.count
+            }
+        }
+    }
+
+    /// What the decisions of one log entry have in common.
+    private struct Entry: Equatable {
+        var shard: ShardID
+        var index: UInt64 = 0
+        var window = WindowID.zero
+        var ledgerTime = WallTime.zero
+    }
+
     /// The business day of the last id, and its part of an id.
-    private var day: (value: BusinessDay?, text: [UInt8]) = (nil, [])
-    private let outcomes = (0...UInt8.max).map { Array((Outcome(rawValue: $0)?.name ?? "other").utf8) }
-    private let refusals = (0...UInt8.max).map { Array((RefusalCode(rawValue: $0)?.name ?? "other").utf8) }
-    private let unknown = Array("unknown".utf8)
-    private let conflict = Array("idConflict".utf8)
+    private var day: (value: BusinessDay?, text: Piece) = (nil, Piece())
+    /// The entry of the last line, and its fields before and after the slot.
+    private var entry: (value: Entry?, before: Piece, after: Piece) = (nil, Piece(), Piece())
+    private let outcomes = (0...UInt8.max).map { Piece(Outcome(rawValue: $0)?.name ?? "other") }
+    private let refusals = (0...UInt8.max).map { Piece(RefusalCode(rawValue: $0)?.name ?? "other") }
+    private let unknown = Piece("unknown")
+    private let conflict = Piece("idConflict")
 
     mutating func append(
         _ id: TransactionID, _ result: RecordResult, shard: ShardID, roles: FeedFilter? = nil, subscriber: Int = 0,
-        to bytes: inout [UInt8]
+        to writer: inout WireWriter
     ) {
-        if id.day != day.value { day = (id.day, Array("-\(id.day.compactText)".utf8)) }
-        let (name, decision): ([UInt8], Decision?) =
+        if id.day != day.value { day = (id.day, Piece("-\(id.day.compactText)-")) }
+        let (name, decision): (Piece, Decision?) =
             switch result {
             case .decided(let decision): (outcomes[Int(decision.outcomeCode)], decision)
             case .conflict(let decision): (conflict, decision)
             case .refused(let code): (refusals[Int(code.rawValue)], nil)
             case .unknown, .expired: (unknown, nil)
             }
-        withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 512) { memory in
+        let place =
+            decision.map { Entry(shard: $0.shard, index: $0.index, window: $0.window, ledgerTime: $0.ledgerTime) }
+            ?? Entry(shard: shard)
+        if place != entry.value { begin(place) }
+        writer.append(atMost: Self.lineRoom) { memory in
             var line = Line(memory: memory)
             line.add("{\"id\":\"", id.debtor.rawValue)
             line.add("-", id.instructing.rawValue)
-            day.text.withUnsafeBufferPointer { line.add($0) }
-            line.add("-", id.sequence)
+            line.add(day.text)
+            line.add(id.sequence)
             line.add("\",\"outcome\":\"")
-            name.withUnsafeBufferPointer { line.add($0) }
-            line.add("\",\"shard\":", (decision?.shard ?? shard).rawValue)
-            line.add(",\"index\":", decision?.index ?? 0)
+            line.add(name)
+            line.add(entry.before)
             line.add(",\"slot\":", decision?.slot ?? 0)
-            line.add(",\"window\":", decision?.window.rawValue ?? 0)
-            line.add(",\"ledgerTime\":", decision?.ledgerTime.rawValue ?? 0)
+            line.add(entry.after)
             if let roles { line.add(",\"roles\":", roles.rawValue) }
             if subscriber > 0 { line.add(",\"subscriber\":", subscriber) }
             line.add("}\n")
-            bytes.append(contentsOf: UnsafeBufferPointer(rebasing: memory[..<line.count]))
+            return line.count
         }
     }
 
-    /// A line on the stack. Appending each piece to an array took 5% of the CPU time of a whole chaos run.
+    private mutating func begin(_ new: Entry) {
+        entry.value = new
+        entry.before = Piece {
+            $0.add("\",\"shard\":", new.shard.rawValue)
+            $0.add(",\"index\":", new.index)
+        }
+        entry.after = Piece {
+            $0.add(",\"window\":", new.window.rawValue)
+            $0.add(",\"ledgerTime\":", new.ledgerTime.rawValue)
+        }
+    }
+
+    /// A line that is written in place. A chaos run writes three or four for each payment.
     private struct Line {
-        let memory: UnsafeMutableBufferPointer<UInt8>
+        let memory: UnsafeMutableRawBufferPointer
         var count = 0
 
+        /// Where the next bytes go, if there is room for so many.
         @inline(__always)
-        mutating func add(_ text: UnsafeBufferPointer<UInt8>) {
-            precondition(count + text.count + 20 <= memory.count, "a text and a number must fit the line")
-            (memory.baseAddress! + count).update(from: text.baseAddress!, count: text.count)
-            count += text.count
+        private func end(room: Int) -> UnsafeMutableRawPointer {
+            precondition(count + room <= memory.count, "a line fits its room")
+            return memory.baseAddress! + count
+        }
+
+        @inline(__always)
+        mutating func add(_ piece: Piece) {
+            end(room: piece.bytes.scalarCount).storeBytes(of: piece.bytes, as: SIMD64<UInt8>.self)
+            count += piece.count
         }
 
         @inline(__always)
         mutating func add(_ text: StaticString) {
-            add(UnsafeBufferPointer(start: text.utf8Start, count: text.utf8CodeUnitCount))
+            end(room: text.utf8CodeUnitCount).copyMemory(from: text.utf8Start, byteCount: text.utf8CodeUnitCount)
+            count += text.utf8CodeUnitCount
         }
 
         @inline(__always)
         mutating func add(_ text: StaticString, _ number: some BinaryInteger) {
             add(text)
-            var rest = UInt64(number)
-            var first = count
-            repeat {
-                memory[count] = UInt8(ascii: "0") + UInt8(truncatingIfNeeded: rest % 10)
-                rest = rest / 10
-                count += 1
-            } while rest > 0
-            var last = count - 1
-            while first < last {
-                memory.swapAt(first, last)
-                first += 1
-                last -= 1
-            }
+            add(UInt64(number))
+        }
+
+        /// Writes four digits at a time.
+        mutating func add(_ number: UInt64) {
+            let (high, low) = number.quotientAndRemainder(dividingBy: 10_000)
+            if high > 0 { add(high) }
+            let rest = UInt32(low)
+            let digits = rest / 1_000 | (rest / 100 % 10) << 8 | (rest / 10 % 10) << 16 | (rest % 10) << 24
+            let leadingZeros = high > 0 ? 0 : min(digits.trailingZeroBitCount / 8, 3)
+            end(room: 4).storeBytes(of: (digits | 0x3030_3030) &>> (8 * leadingZeros), as: UInt32.self)
+            count += 4 - leadingZeros
         }
     }
 }

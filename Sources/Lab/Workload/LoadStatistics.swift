@@ -38,6 +38,8 @@ struct LoadStatistics {
     private var unanswered: [TransactionID] = []
     private var total = LoadStatistics.histogram()
     private var current = LoadStatistics.histogram()
+    /// `Histogram.reset` is not specialised for its counts, and takes much longer than a copy of this one.
+    private let empty = LoadStatistics.histogram()
     private var sections: [String: Histogram<UInt64>] = [:]
     private var apart: DebtorStatistics
     var service: ServiceMeter
@@ -187,15 +189,11 @@ struct LoadStatistics {
         interval.late = counts.late - before.late
         interval.notSent = counts.notSent - before.notSent
         before = counts
-        interval.p50Ms = Self.milliseconds(current, 50)
-        interval.p99Ms = Self.milliseconds(current, 99)
-        interval.maxMs = current.totalCount == 0 ? 0 : Double(current.max) / 1_000
-        let limit = min(max(slowMs, 0) * 1_000, Double(Self.longestLatency))
-        interval.slow = interval.maxMs > slowMs ? current.count(within: UInt64(limit)...Self.longestLatency) : 0
+        interval.setLatencies(current, slowMs: slowMs)
         interval.inFlight = inFlight
         total.add(current)
         if let section { sections[section, default: Self.histogram()].add(current) }
-        current.reset()
+        current = empty
         return interval
     }
 
@@ -246,5 +244,23 @@ struct LoadStatistics {
     private static func named(_ counts: [UInt64], _ name: (UInt8) -> String?) -> [String: UInt64] {
         let pairs = zip(0...UInt8.max, counts).filter { $0.1 > 0 }.map { (name($0.0) ?? "other", $0.1) }
         return Dictionary(pairs, uniquingKeysWith: +)
+    }
+}
+
+extension LoadInterval {
+    /// Reads the histogram in one pass. Its own queries are not specialised, and too slow for ten reports a second.
+    mutating func setLatencies(_ microseconds: Histogram<UInt64>, slowMs: Double) {
+        let count = microseconds.totalCount
+        guard count > 0 else { return }
+        maxMs = Double(microseconds.max) / 1_000
+        let longest = microseconds.maxRecorded
+        var faster: UInt64 = 0
+        for bucket in microseconds.recordedValues() {
+            let milliseconds = Double(min(bucket.value, longest)) / 1_000
+            if faster * 100 < count * 50 { p50Ms = milliseconds }
+            if faster * 100 < count * 99 { p99Ms = milliseconds }
+            if maxMs > slowMs, Double(bucket.value + 1) > slowMs * 1_000 { slow += bucket.count }
+            faster += bucket.count
+        }
     }
 }

@@ -128,6 +128,10 @@ package final class SecureConnection: ChannelInboundHandler {
 
     // MARK: What the owner calls
 
+    /// For a connection that need not share its time with others: the delegate gets as much plaintext at once as has
+    /// arrived. Most large frames then come whole, and need not be copied together.
+    package func receiveLargePieces() { pieces.size = TLSBuffers.plaintextBytes - TLSBuffers.recordBytes }
+
     /// Queues bytes, which leave with the next `flush`. Does nothing if the connection is closing or closed.
     package func send(_ parts: [OutputQueue.Part]) {
         guard phase == .handshaking || phase == .open else { return }

@@ -8,10 +8,13 @@ struct TLSPieces {
     static let tinyWeight = 8
     /// A key update has 22 bytes after its header (RFC 8446 §4.6.3). A request for a payment has more than 100.
     private static let tinyBytes = 32
-    /// A piece ends with the first record that reaches this size.
+    /// The usual `size`.
     static let pieceBytes = 16 << 10
     /// Content type, version and length (RFC 8446 §5.1).
     private static let headerBytes = 5
+
+    /// A piece ends with the first record that reaches this size.
+    var size = pieceBytes
 
     /// The position in the record where the last piece ended.
     private var headerRead = 0
@@ -22,7 +25,7 @@ struct TLSPieces {
     mutating func next(of bytes: UnsafeRawBufferPointer) -> Int {
         var offset = 0
         var records = 0
-        while offset < bytes.count, records < Self.maximumRecords, offset < Self.pieceBytes {
+        while offset < bytes.count, records < Self.maximumRecords, offset < size {
             if headerRead < Self.headerBytes {
                 length = length << 8 | Int(bytes[offset])
                 headerRead += 1

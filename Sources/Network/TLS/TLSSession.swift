@@ -160,7 +160,7 @@ extension TLSSession {
         precondition(!busy, "a TLS session was called from its own callback")
         busy = true
         // Another session of this thread may have left errors in the queue. They must not be taken for ours.
-        ERR_clear_error()
+        if ERR_peek_error() != 0 { ERR_clear_error() }
     }
 
     private func fail(_ error: TLSError) -> TLSError {
@@ -218,6 +218,8 @@ extension TLSSession {
             let result = SSL_read_ex(ssl, buffers.plaintext + filled, TLSBuffers.plaintextBytes - filled, &count)
             guard result == 1 else { return (filled, progress(after: result)) }
             filled += count
+            // Another call would allocate a buffer for a record, only to find that there is none.
+            if transport.pointee.in_left == 0, SSL_has_pending(ssl) == 0 { return (filled, .needsInput) }
         }
         return (filled, nil)
     }

@@ -3,6 +3,7 @@ import SuanpanCommandSupport
 import SuanpanFiles
 import SuanpanSettlement
 import SuanpanText
+import Synchronization
 
 /// The simulated central bank is a file, and no process. Whoever asks locks the file, changes the books, and writes
 /// them before it continues. A slow bank is a pause afterwards, and a lost reply is one that the caller does not look
@@ -18,6 +19,10 @@ extension Workspace {
         var revision = 0
         var books = CentralBank()
     }
+
+    /// What this process has last read or written. The file is read for every order, but decoded only if it has other
+    /// bytes, because decoding thousands of accounts is most of a settlement's work.
+    private static let lastStored = Mutex<(bytes: [UInt8], stored: Stored)?>(nil)
 
     /// The books stay in the workspace that has created the cluster. One of `cluster connect` has them only if they
     /// were moved there.
@@ -43,14 +48,7 @@ extension Workspace {
             if expected == 0 { return Stored(cluster: state.cluster) }
             throw .configuration("\(centralBankFile) is missing, but the central bank has booked money: restore it")
         }
-        let bytes = try FileStore.bytes(centralBankFile)
-        try Stored.requireKnownVersion(of: bytes, at: centralBankFile)
-        let stored: Stored
-        do {
-            stored = try JSON.decode(from: bytes)
-        } catch {
-            throw .configuration("\(centralBankFile) is damaged (\(error)): restore it")
-        }
+        let stored = try decode(FileStore.bytes(centralBankFile))
         guard stored.cluster == state.cluster else {
             throw .configuration("\(centralBankFile) belongs to cluster \(stored.cluster): restore the right file")
         }
@@ -60,6 +58,22 @@ extension Workspace {
                     + "bookings: restore the newest one")
         }
         return stored
+    }
+
+    private func decode(_ bytes: [UInt8]) throws(Failure) -> Stored {
+        if let last = Self.lastStored.withLock({ $0 }), last.bytes.count == bytes.count,
+            memcmp(last.bytes, bytes, bytes.count) == 0
+        {
+            return last.stored
+        }
+        try Stored.requireKnownVersion(of: bytes, at: centralBankFile)
+        do {
+            let stored: Stored = try JSON.decode(from: bytes)
+            Self.lastStored.withLock { $0 = (bytes, stored) }
+            return stored
+        } catch {
+            throw .configuration("\(centralBankFile) is damaged (\(error)): restore it")
+        }
     }
 
     /// Reads, changes and writes the books in one step. If the central bank refuses, nothing is changed.
@@ -85,7 +99,9 @@ extension Workspace {
         if stored.books.transfers != before.transfers || stored.books.bookings != before.bookings {
             stored.revision += 1
         }
-        try FileStore.replace(centralBankFile, with: JSON.text(stored) + "\n", mode: 0o600)
+        let text = JSON.text(stored) + "\n"
+        try FileStore.replace(centralBankFile, with: text, mode: 0o600)
+        Self.lastStored.withLock { $0 = (Array(text.utf8), stored) }
         // The order is booked, so it must not fail any more. If the disk is full, the next order saves the number.
         // The file is the lock, so it is written in place. The number never gets shorter.
         let revision = "\(stored.revision)\n"

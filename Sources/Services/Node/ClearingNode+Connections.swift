@@ -44,7 +44,9 @@ extension ClearingNode: NodeStage {
         connection.token = id.rawValue
         connections[id] = connection
         makeGate(for: id, to: authority.node)
-        if authority.node == nil {
+        if authority.node != nil {
+            connection.receiveLargePieces()
+        } else {
             // Raft limits how much is sent to another node. For a client that never reads, only this limits the queue.
             connection.queueLimit = Limits.connectionWindowBytes * 2
             if let refused = engine.admit(id, limit: connectionLimits.clients).flatMap({ connections[$0] }) {

@@ -38,7 +38,8 @@ package enum JSON {
         for byte in bytes {
             if byte == UInt8(ascii: "\""), !isEscaped { isInString.toggle() }
             isEscaped = byte == UInt8(ascii: "\\") && !isEscaped
-            length = !isInString && "0123456789.".utf8.contains(byte) ? length + 1 : 0
+            let isDigit = byte >= UInt8(ascii: "0") && byte <= UInt8(ascii: "9")
+            length = !isInString && (isDigit || byte == UInt8(ascii: ".")) ? length + 1 : 0
             if length > longestNumber { return true }
         }
         return false

@@ -30,6 +30,8 @@ struct ClusterBanks {
         var shift: BankShift? = nil
         var reported: ChildReport? = nil
         var others: Set<ParticipantID> = []
+        var banks: [ParticipantID] = []
+        var isListed = false
         for round in 0... {
             // A new cluster waits for the banks as soon as it has its participants.
             if round % 10 == 0 || known?.count ?? -1 < generated,
@@ -38,6 +40,7 @@ struct ClusterBanks {
             {
                 version = newest
                 known = participants.banks.sorted()
+                isListed = false
             }
             if let error = shift?.state.error {
                 // Banks end, for example, if a disaster recovery has lost payments of which they were notified.
@@ -51,8 +54,11 @@ struct ClusterBanks {
                     others = left
                     reported = nil
                 }
+                if !isListed || stopped != reported?.stoppedBanks {
+                    banks = known.filter { !stopped.contains($0) && !left.contains($0) }
+                    isListed = true
+                }
                 // No participant is ever removed, so their number tells whether they have changed.
-                let banks = known.filter { !stopped.contains($0) && !left.contains($0) }
                 let report = ChildReport(participants: banks.count, stoppedBanks: stopped)
                 if report != reported {
                     let next = banks.isEmpty ? nil : try await begin(banks)

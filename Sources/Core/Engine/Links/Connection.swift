@@ -55,6 +55,9 @@ final class Connection {
         self.openedAt = openedAt
         heardAt = openedAt
     }
+
+    /// Whether a client has said hello, and may still send requests.
+    var isOpenClient: Bool { if case .client = kind { !isClosing } else { false } }
 }
 
 /// Where to send the reply to a request.

@@ -99,16 +99,24 @@ final class Links: NodePart {
         markDirty(connection)
     }
 
+    /// Replies to requests of one connection, each with its part of the decisions.
+    ///
     /// - Parameter delay: how long the authorisations of the shard take, in milliseconds.
     func send(
         _ decisions: ArraySlice<Decision>, _ type: FrameType, of shard: ShardID, delay: UInt16 = 0,
-        to reply: ReplyAddress
+        to requests: some Collection<PendingRequest>
     ) {
-        guard let connection = connections[reply.connection] else { return }
+        guard let first = requests.first, let connection = connections[first.reply.connection] else { return }
         if type == .submitReply { context.metrics.count(decisions) }
         connection.output.write { writer in
-            decisions.withUnsafeBufferPointer {
-                Decisions.encode(type, request: reply.request, shard: shard, $0, responseDelay: delay, into: &writer)
+            decisions.withUnsafeBufferPointer { all in
+                var rest = all[...]
+                for request in requests {
+                    Decisions.encode(
+                        type, request: request.reply.request, shard: shard,
+                        UnsafeBufferPointer(rebasing: rest.prefix(request.count)), responseDelay: delay, into: &writer)
+                    rest = rest.dropFirst(request.count)
+                }
             }
         }
         markDirty(connection)
@@ -152,10 +160,13 @@ final class Links: NodePart {
     }
 
     /// The request no longer counts towards the limits of its connection.
-    func release(_ request: PendingRequest) {
-        guard let connection = connections[request.reply.connection] else { return }
-        connection.pendingRequests -= 1
-        connection.pendingBytes -= request.bytes
+    func release(_ request: PendingRequest) { release(CollectionOfOne(request)) }
+
+    /// - Parameter requests: all from the same connection.
+    func release(_ requests: some Collection<PendingRequest>) {
+        guard let first = requests.first, let connection = connections[first.reply.connection] else { return }
+        connection.pendingRequests -= requests.count
+        connection.pendingBytes -= requests.reduce(0) { $0 + $1.bytes }
     }
 
     /// Another node ends its connection to this one, and says why.

@@ -111,7 +111,7 @@ final class Peer {
         guard small.count > 0 else { return }
         Self.beginFrame(of: small.count, in: &output)
         output.write(small)
-        small.bytes.removeAll(keepingCapacity: true)
+        small.truncate(to: 0)
     }
 
     private static func beginFrame(of bytes: Int, in output: inout OutputQueue) {

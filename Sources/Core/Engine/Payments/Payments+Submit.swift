@@ -1,4 +1,5 @@
 import SuanpanClearingModel
+import SuanpanLedger
 import SuanpanRaft
 import SuanpanWire
 
@@ -11,38 +12,88 @@ extension Payments {
                 reply, shard: submit.shard, replicas.groups.isClearing(submit.shard) ? .notLeader : .wrongShard)
         }
         guard let leader = leader(of: submit.shard) else { return replicas.refuseAsFollower(reply, group) }
-        if phase != .running { return replicas.refuse(reply, shard: submit.shard, .shuttingDown) }
+        if let refusal = refusal(of: submit, requests: 1, bytes: bytes, connection, leader) {
+            if refusal.code == .diskFull { RareEvent.diskFullRefused.happened() }
+            if refusal.code != .shuttingDown, refusal.record == nil {
+                shard.availability.countRefused(submit.count, now: now)
+            }
+            return replicas.refuse(
+                reply, shard: submit.shard, refusal.code, record: refusal.record, message: refusal.message)
+        }
+        charge(submit, requests: 1, bytes: bytes, to: connection, shard)
+        let request = PendingRequest(reply: reply, count: submit.count, bytes: bytes, account: connection.account)
+        admit(request, submit.records, RunSearch(shard), to: leader)
+    }
+
+    /// Takes requests of one record each, as if they had come one after the other. Usually all are admitted at once.
+    ///
+    /// - Parameter requests: the request id of each record.
+    func submit(singles: Submit, requests: [UInt64], _ connection: Connection) {
+        if singles.count > 1, admitTogether(singles, requests, connection) { return }
+        for (slot, request) in requests.enumerated() {
+            let record = singles.records.dropFirst(slot * Instruction.size).prefix(Instruction.size)
+            submit(
+                Submit(shard: singles.shard, records: UnsafeRawBufferPointer(rebasing: record)),
+                bytes: Submit.singleFrameBytes, ReplyAddress(connection: connection.id, request: request), connection)
+        }
+    }
+
+    /// Returns `false` and admits nothing if one of the requests may be refused, wait for the disk, or need a new entry.
+    private func admitTogether(_ singles: Submit, _ requests: [UInt64], _ connection: Connection) -> Bool {
+        let bytes = singles.count * Submit.singleFrameBytes
+        guard let leader = leader(of: singles.shard),
+            leader.open.records + singles.count
+                <= min(leader.sequence.recordRoom, context.configuration.entryRecords, Limits.maximumRecords),
+            refusal(of: singles, requests: singles.count, bytes: bytes, connection, leader) == nil
+        else { return false }
+        var search = RunSearch(leader.replica)
+        let facts = facts(for: singles.records, &search, leader)
+        guard !search.isUnreadable, !search.needsDisk else { return false }
+        charge(singles, requests: singles.count, bytes: bytes, to: connection, leader.replica)
+        let pending = requests.lazy.map { [id = connection.id, account = connection.account] in
+            PendingRequest(
+                reply: ReplyAddress(connection: id, request: $0), count: 1, bytes: Submit.singleFrameBytes,
+                account: account)
+        }
+        add(pending, singles.records, facts, to: leader)
+        return true
+    }
+
+    /// Why the leader does not take these records now; `nil` = it does. Changes nothing.
+    ///
+    /// - Parameters:
+    ///   - requests: the number of requests in which the records came.
+    ///   - bytes: the size of these requests.
+    private func refusal(
+        of submit: Submit, requests: Int, bytes: Int, _ connection: Connection, _ leader: ShardLeader
+    ) -> Refusal? {
+        let shard = leader.replica
+        if phase != .running { return Refusal(.shuttingDown) }
         if replicas.isDiskFull {
-            RareEvent.diskFullRefused.happened()
-            shard.availability.countRefused(submit.count, now: now)
-            return replicas.refuse(
-                reply, shard: submit.shard, .diskFull, message: "the node's disk is full: free space or move the leader"
-            )
+            return Refusal(.diskFull, message: "the node's disk is full: free space or move the leader")
         }
-        if let refused = check(submit, connection.authority) {
-            return replicas.refuse(
-                reply, shard: submit.shard, refused.code, record: refused.record, message: refused.message)
+        if let wrong = check(submit, connection.authority) {
+            return Refusal(wrong.code, record: wrong.record, message: wrong.message)
         }
-        if replicas.refusesForDate(reply, group) { return shard.availability.countRefused(submit.count, now: now) }
+        if let refusal = replicas.dateRefusal(of: leader.group) { return refusal }
         if now >= shard.rules.paysUntil || leader.waitsAfterLoss, submit.debitsAnew {
-            shard.availability.countRefused(submit.count, now: now)
-            let message = leader.lossBlockers.first?.why ?? "the shard waits for the directory"
-            return replicas.refuse(reply, shard: submit.shard, .unavailable, message: message)
+            return Refusal(.unavailable, message: leader.lossBlockers.first?.why ?? "the shard waits for the directory")
         }
         let account = connection.account
         guard shard.queue.hasRoom(for: submit.count, of: account),
-            connection.pendingRequests < Limits.connectionWindowRequests,
+            connection.pendingRequests + requests <= Limits.connectionWindowRequests,
             connection.pendingBytes + bytes <= Limits.connectionWindowBytes, duplicateCheck.hasRoom(for: account),
             !shard.areRunsBehind && !isFlooded(leader, by: account) || submit.onlyEndsPayments
-        else {
-            shard.availability.countRefused(submit.count, now: now)
-            return replicas.refuse(reply, shard: submit.shard, .overloaded)
-        }
-        shard.queue.add(submit.count, to: account)
-        connection.pendingRequests += 1
+        else { return Refusal(.overloaded) }
+        return nil
+    }
+
+    /// Counts requests towards the limits of their account and their connection.
+    private func charge(_ submit: Submit, requests: Int, bytes: Int, to connection: Connection, _ shard: ClearingShard)
+    {
+        shard.queue.add(submit.count, to: connection.account)
+        connection.pendingRequests += requests
         connection.pendingBytes += bytes
-        let request = PendingRequest(reply: reply, count: submit.count, bytes: bytes, account: account)
-        admit(request, submit.records, RunSearch(shard), to: leader)
     }
 
     /// Whether full entries have waited long for the pipeline, and this account has its part in them. A sender that
@@ -74,17 +125,32 @@ extension Payments {
             leader.addWaitingSections()
             leader.close()
         }
+        let facts = facts(for: records, &search, leader)
+        guard !search.isUnreadable else { return refuseUnreadable(request, Slab(copying: records), search) }
+        guard !search.needsDisk else { return readPages(for: request, Slab(copying: records), search) }
+        add(CollectionOfOne(request), records, facts, to: leader)
+    }
+
+    /// The facts that records need in the open entry. They are complete unless `search` says otherwise afterwards.
+    private func facts(for records: UnsafeRawBufferPointer, _ search: inout RunSearch, _ leader: ShardLeader) -> [Fact]
+    {
+        let shard = search.shard
         if leader.open.records == 0 { leader.sequence.horizon = max(leader.sequence.horizon, shard.horizons.due) }
         if let earlier = search.horizon, earlier < leader.sequence.horizon { RareEvent.horizonPassedLookUp.happened() }
         let horizon = leader.sequence.horizon
         search.horizon = horizon
-        let facts = shard.ledger.facts(for: records, horizon: horizon) { search.find($0, $1, in: $2) }
-        guard !search.isUnreadable else { return refuseUnreadable(request, Slab(copying: records), search) }
-        guard !search.needsDisk else { return readPages(for: request, Slab(copying: records), search) }
-        leader.open.add(request, records: records, facts: facts)
-        leader.queuedRecords += request.count
+        return shard.ledger.facts(for: records, horizon: horizon) { search.find($0, $1, in: $2) }
+    }
+
+    private func add(
+        _ requests: some Collection<PendingRequest>, _ records: UnsafeRawBufferPointer, _ facts: [Fact],
+        to leader: ShardLeader
+    ) {
+        let count = records.count / Instruction.size
+        leader.open.add(requests, records: records, facts: facts)
+        leader.queuedRecords += count
         leader.isQuiet = false
-        context.metrics.submittedRecords += UInt64(request.count)
+        context.metrics.submittedRecords += UInt64(count)
         context.metrics.facts += UInt64(facts.count)
     }
 
@@ -132,7 +198,14 @@ extension Payments {
     /// of its records is decided.
     private func check(_ submit: Submit, _ authority: Authority) -> (code: RefusalCode, record: Int, message: String)? {
         let slots = context.configuration.topology.slots
-        for slot in 0..<submit.count {
+        // Nearly all records pass this short form of the checks below, which needs no copy of them.
+        @inline(__always)
+        func isUsual(_ record: Instruction) -> Bool {
+            guard slots.route(record.id) == submit.shard else { return false }
+            if record.isPlainPayment { return authority.mayInstruct(record.id.instructing) }
+            return record.isPlainApproval && record.authorisedBy == .debtor && authority.mayInstruct(record.id.debtor)
+        }
+        for slot in 0..<submit.count where !isUsual(submit[slot]) {
             let instruction = submit[slot]
             switch instruction.error {
             case .notSupported: return (.notSupported, slot, instruction.unsupportedPart)
@@ -156,26 +229,60 @@ extension Payments {
         return nil
     }
 
-    /// Replies to one request with the decisions of its entry. If the ledger already knows the id of a record, the
-    /// reply must wait for the duplicate check. The same can happen if the business day of a record has closed.
-    func reply(to request: PendingRequest, of entry: RaftEntry, by leader: ShardLeader, decisions: ArraySlice<Decision>)
-    {
-        if request.reply.isNobody {
+    /// Replies to the requests of an entry that was just applied. Neighbours from one connection are served together.
+    func reply(to requests: [PendingRequest], of entry: RaftEntry, by leader: ShardLeader) {
+        let decisions = leader.replica.decisions
+        var next = 0
+        var slot = 0
+        while next < requests.count {
+            let first = (request: next, slot: slot)
+            let request = requests[next]
+            while next < requests.count, requests[next].reply.connection == request.reply.connection,
+                request.reply.isNobody
+                    || !(slot..<slot + requests[next].count).contains(where: { decisions[$0].awaitsCheck })
+            {
+                slot += requests[next].count
+                next += 1
+            }
+            if next > first.request {
+                send(decisions[first.slot..<slot], to: requests[first.request..<next], by: leader)
+            } else {
+                slot += request.count
+                next += 1
+                checkDuplicates(decisions[first.slot..<slot], of: request, in: entry, by: leader)
+            }
+        }
+    }
+
+    /// - Parameter requests: at least one, all from the same connection.
+    private func send(
+        _ decisions: ArraySlice<Decision>, to requests: ArraySlice<PendingRequest>, by leader: ShardLeader
+    ) {
+        guard let account = requests[requests.startIndex].account else {
+            // The leader has written these records itself.
             context.metrics.count(decisions)
             return leader.isEndingOverdue = false
         }
-        for decision in decisions
-        where decision.statusCode == SubmitStatus.needsDuplicateCheck.rawValue
-            || decision.outcomeCode == Outcome.dayClosed.rawValue
-        {
-            let check = PendingCheck(request, shard: leader.replica, kind: .submit, decisions: Array(decisions))
-            check.responseDelay = leader.responseDelay.milliseconds
-            check.takeRecords(of: entry)
-            return duplicateCheck.start(check)
-        }
-        links.release(request)
-        links.send(
-            decisions, .submitReply, of: leader.shard, delay: leader.responseDelay.milliseconds, to: request.reply)
+        leader.replica.queue.add(-decisions.count, to: account)
+        links.release(requests)
+        links.send(decisions, .submitReply, of: leader.shard, delay: leader.responseDelay.milliseconds, to: requests)
+    }
+
+    private func checkDuplicates(
+        _ decisions: ArraySlice<Decision>, of request: PendingRequest, in entry: RaftEntry, by leader: ShardLeader
+    ) {
+        leader.replica.dequeue(request)
+        let check = PendingCheck(request, shard: leader.replica, kind: .submit, decisions: Array(decisions))
+        check.responseDelay = leader.responseDelay.milliseconds
+        check.takeRecords(of: entry)
+        duplicateCheck.start(check)
+    }
+}
+
+extension Decision {
+    /// Whether the reply must wait for the duplicate check: the ledger knows the id already, or its day has closed.
+    fileprivate var awaitsCheck: Bool {
+        statusCode == SubmitStatus.needsDuplicateCheck.rawValue || outcomeCode == Outcome.dayClosed.rawValue
     }
 }
 

@@ -69,13 +69,7 @@ final class Payments: NodePart {
         shard.availability.count(shard.decisions, now: now)
         for correction in shard.ledger.corrections { report(correction, of: shard.shard) }
         guard let leader = leader(of: shard.shard) else { return }
-        var offset = 0
-        for request in leader.takeRequests(of: applied) {
-            shard.dequeue(request)
-            reply(
-                to: request, of: applied.entry, by: leader, decisions: shard.decisions[offset..<offset + request.count])
-            offset += request.count
-        }
+        reply(to: leader.takeRequests(of: applied), of: applied.entry, by: leader)
     }
 
     private func report(_ correction: CreditCorrection, of shard: ShardID) {

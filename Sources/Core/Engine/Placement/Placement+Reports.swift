@@ -29,7 +29,9 @@ extension Placement {
         for shard in replicas.groups.clearing { shard.load.note(shard.ledger.nextOrdinal, now: now) }
         var writer = WireWriter()
         report.encode(into: &writer)
-        for peer in links.peers { links.sendFrame(.nodeReport, to: peer.node) { $0.bytes += writer.bytes } }
+        for peer in links.peers {
+            links.sendFrame(.nodeReport, to: peer.node) { frame in writer.withBytes { frame.raw($0) } }
+        }
     }
 
     func receive(_ report: NodeReport, from replica: ReplicaID) {

@@ -1,3 +1,4 @@
+import CSuanpanPrefetch
 import SuanpanClearingModel
 
 /// A payment that waits for authorisation. Meanwhile its funds are reserved.
@@ -11,7 +12,7 @@ struct Reservation {
         case ofKind = 2
     }
 
-    /// The payment as it was sent.
+    /// The payment as it was sent. It comes first, so the address of a reservation is that of its record.
     var record: Instruction
     var ordinal: Ordinal
     /// The latest ledger time of a response.
@@ -22,38 +23,34 @@ struct Reservation {
     var creditor: Int
     var instructing: Int
 
-    var authoriser: Int { record.authorisedBy == .debtor ? debtor : creditor }
+    @inline(__always) var authoriser: Int { record.authorisedBy == .debtor ? debtor : creditor }
 }
 
-/// All reservations of a shard, found by the fingerprint of their id.
+/// All reservations of a shard, found by their ordinals. The index slot of a reserved id has the ordinal.
 ///
-///     fingerprint ──► bucket ──► row ──► next row of the bucket ──► …
+///     ordinal ──► bucket ──► row ──► next row of the bucket ──► …
+///
+/// Banks respond roughly in the order of the requests. So consecutive ordinals get consecutive buckets, and the rows are
+/// used in a circle that is a quarter longer than needed. The processor then reads both arrays ahead by itself.
 ///
 /// There is room for all rows from the start, so no payment ever waits until a table is copied. The system gives memory
-/// only to rows that were used, and a row that has become free is used before a new one. The buckets grow one by one
-/// (linear hashing: Litwin, VLDB 1980). So few reservations need little memory.
+/// only to the rows and buckets that were used.
 final class ReservationTable {
     private struct Row {
-        var fingerprint: UInt64
-        /// The next row of the same bucket, or the next free row; −1 = there is none.
-        var next: Int32
         var reservation: Reservation
+        /// The next row of the same bucket; −1 = there is none.
+        var next: Int32
     }
 
     private struct State {
         var count = 0
         /// Rows from here on were never used.
-        var unused: Int32 = 0
-        var firstFree: Int32 = -1
-        var bucketCount = 1
-        /// The lowest power of two that is not below the number of buckets, less 1.
-        var mask = 0
-
-        @inline(__always)
-        func bucket(_ fingerprint: UInt64) -> Int {
-            let wanted = Int(truncatingIfNeeded: fingerprint) & mask
-            return wanted < bucketCount ? wanted : wanted & mask >> 1
-        }
+        var unused = 0
+        /// The search for a free row continues here.
+        var cursor = 0
+        /// Buckets from here on were never used.
+        var unusedBucket = 0
+        var factor: UInt64 = 1
     }
 
     /// Swift checks each access to a variable of a class, and this takes time. It does not check memory behind a
@@ -64,14 +61,16 @@ final class ReservationTable {
     private let deadlines: UnsafeMutablePointer<UInt64>
     /// The first row of each bucket; −1 = the bucket is empty.
     private let buckets: UnsafeMutablePointer<Int32>
+    /// There are 2 to the power of this many buckets. A full table has about four rows in each.
+    private let bucketBits: UInt64
 
     /// - Parameter capacity: the caller never inserts more reservations.
     init(capacity: Int) {
         state.initialize(to: State())
-        rows = .allocate(capacity: capacity)
-        deadlines = .allocate(capacity: capacity)
-        buckets = .allocate(capacity: capacity + 1)
-        buckets[0] = -1
+        rows = .allocate(capacity: Self.circle(for: capacity))
+        deadlines = .allocate(capacity: Self.circle(for: capacity))
+        bucketBits = UInt64(Int.bitWidth - max(capacity / 8, 1).leadingZeroBitCount)
+        buckets = .allocate(capacity: 1 << bucketBits)
     }
 
     deinit {
@@ -83,58 +82,93 @@ final class ReservationTable {
 
     var count: Int { state.pointee.count }
 
-    func insert(_ reservation: Reservation, _ fingerprint: UInt64) {
-        if count >= state.pointee.bucketCount { addBucket() }
+    /// Sets the secret factor that spreads the ordinals. The table must be empty.
+    func spread(by factor: UInt64) {
+        precondition(count == 0, "reservations would be in the wrong buckets")
+        state.pointee.factor = factor
+    }
+
+    /// Each lap through the buckets begins at a secret one. Otherwise a client could keep the reservations of one
+    /// bucket open, and each search there would be long.
+    @inline(__always)
+    private func bucket(_ ordinal: Ordinal) -> Int {
+        let start = (ordinal.rawValue &>> bucketBits &* state.pointee.factor) &>> (64 &- bucketBits)
+        return Int(truncatingIfNeeded: (ordinal.rawValue &+ start) & (1 &<< bucketBits &- 1))
+    }
+
+    /// The number of rows among which so many reservations look for a free one.
+    private static func circle(for count: Int) -> Int { count + count / 4 + 1 }
+
+    /// Returns the reservation in its row. The address is valid until `remove`.
+    @inline(__always) @discardableResult
+    func insert(_ reservation: Reservation) -> UnsafePointer<Reservation> {
         let number = freeRow()
-        let bucket = state.pointee.bucket(fingerprint)
-        (rows + Int(number)).initialize(
-            to: Row(fingerprint: fingerprint, next: buckets[bucket], reservation: reservation))
-        buckets[bucket] = number
-        deadlines[Int(number)] = reservation.deadline
+        let bucket = bucket(reservation.ordinal)
+        while state.pointee.unusedBucket <= bucket {
+            buckets[state.pointee.unusedBucket] = -1
+            state.pointee.unusedBucket += 1
+        }
+        (rows + number).initialize(to: Row(reservation: reservation, next: buckets[bucket]))
+        buckets[bucket] = Int32(number)
+        deadlines[number] = reservation.deadline
         state.pointee.count += 1
+        prefetch(row: number + 4)
+        return address(of: Int32(number))
     }
 
-    private func freeRow() -> Int32 {
-        let free = state.pointee.firstFree
-        if free >= 0 {
-            state.pointee.firstFree = rows[Int(free)].next
-            return free
+    /// At least a fifth of the circle is free, so this looks at five rows on average, or fewer.
+    private func freeRow() -> Int {
+        let end = Self.circle(for: count)
+        var number = state.pointee.cursor
+        while true {
+            if number >= end { number = 0 }
+            if number == state.pointee.unused || deadlines[number] == .max { break }
+            number += 1
         }
-        state.pointee.unused += 1
-        return state.pointee.unused - 1
+        state.pointee.cursor = number + 1
+        state.pointee.unused = max(state.pointee.unused, number + 1)
+        return number
     }
 
-    /// The number of the reservation with this id; `nil` if there is none.
-    func find(_ id: TransactionID, _ fingerprint: UInt64) -> Int32? {
-        var number = buckets[state.pointee.bucket(fingerprint)]
-        while number >= 0 {
-            let row = rows + Int(number)
-            if row.pointee.fingerprint == fingerprint, row.pointee.reservation.record.id == id { return number }
-            number = row.pointee.next
-        }
-        return nil
+    @inline(__always)
+    private func firstRow(_ ordinal: Ordinal) -> Int32 {
+        let bucket = bucket(ordinal)
+        return bucket < state.pointee.unusedBucket ? buckets[bucket] : -1
+    }
+
+    /// The number of the reservation that the record at this ordinal has made for this id; `nil` if there is none.
+    @inline(__always)
+    func find(_ id: TransactionID, at ordinal: Ordinal) -> Int32? {
+        var number = firstRow(ordinal)
+        while number >= 0, rows[Int(number)].reservation.ordinal != ordinal { number = rows[Int(number)].next }
+        // Another id may have the same index key.
+        return number >= 0 && rows[Int(number)].reservation.record.id == id ? number : nil
     }
 
     subscript(number: Int32) -> Reservation { rows[Int(number)].reservation }
 
-    /// Reads the rows where these fingerprints may be, so that they are in the CPU cache when they are needed.
-    /// In short loops, about a dozen reads wait for main memory at the same time.
-    func lookAhead(_ fingerprints: UnsafePointer<UInt64>, count: Int) -> UInt64 {
-        let state = state.pointee
-        // A small table is in the cache anyway.
-        guard state.count > 1_024 else { return 0 }
-        var touched: UInt64 = 0
-        for i in 0..<count { touched ^= UInt64(truncatingIfNeeded: buckets[state.bucket(fingerprints[i])]) }
-        for i in 0..<count {
-            let number = buckets[state.bucket(fingerprints[i])]
-            if number >= 0 { touched ^= rows[Int(number)].fingerprint }
-        }
-        return touched
+    /// A reservation without a copy. The address is valid until `remove`.
+    @inline(__always)
+    func address(of number: Int32) -> UnsafePointer<Reservation> {
+        UnsafeRawPointer(rows + Int(number)).assumingMemoryBound(to: Reservation.self)
+    }
+
+    /// Brings the row into the CPU cache that probably has the reservation of this ordinal.
+    @inline(__always)
+    func prefetch(_ ordinal: Ordinal) { prefetch(row: Int(firstRow(ordinal))) }
+
+    @inline(__always)
+    private func prefetch(row number: Int) {
+        let row = UnsafeRawPointer(rows + number)
+        suanpan_prefetch(row)
+        suanpan_prefetch(row + 64)
+        suanpan_prefetch(row + 128)
+        suanpan_prefetch(row + MemoryLayout<Row>.size - 1)
     }
 
     func remove(_ number: Int32) {
         let row = rows + Int(number)
-        let bucket = state.pointee.bucket(row.pointee.fingerprint)
+        let bucket = bucket(row.pointee.reservation.ordinal)
         if buckets[bucket] == number {
             buckets[bucket] = row.pointee.next
         } else {
@@ -142,8 +176,8 @@ final class ReservationTable {
             while before.pointee.next != number { before = rows + Int(before.pointee.next) }
             before.pointee.next = row.pointee.next
         }
-        row.pointee.next = state.pointee.firstFree
-        state.pointee.firstFree = number
+        // Code that wrongly keeps the row's address must fail every test, and not only when the row is used again.
+        UnsafeMutableRawPointer(row).initializeMemory(as: UInt8.self, repeating: 2, count: MemoryLayout<Row>.size)
         deadlines[Int(number)] = .max
         state.pointee.count -= 1
     }
@@ -154,7 +188,7 @@ final class ReservationTable {
     var numbers: [Int32] {
         var keys: [UInt128] = []
         keys.reserveCapacity(count)
-        for number in 0..<Int(state.pointee.unused) where deadlines[number] != .max {
+        for number in 0..<state.pointee.unused where deadlines[number] != .max {
             keys.append(UInt128(rows[number].reservation.ordinal.rawValue) << 64 | UInt128(number))
         }
         keys.sort()
@@ -164,7 +198,7 @@ final class ReservationTable {
     /// The payments whose deadline is before this ledger time, but at most `limit`.
     func overdue(at time: UInt64, atMost limit: Int) -> [Instruction] {
         var found: [Instruction] = []
-        for number in 0..<Int(state.pointee.unused) where deadlines[number] < time {
+        for number in 0..<state.pointee.unused where deadlines[number] < time {
             if found.count == limit { break }
             found.append(rows[number].reservation.record)
         }
@@ -173,28 +207,9 @@ final class ReservationTable {
 
     /// Gives every reservation a new deadline, which must be below the largest number.
     func moveDeadlines(to deadline: (Reservation) -> UInt64) {
-        for number in 0..<Int(state.pointee.unused) where deadlines[number] != .max {
+        for number in 0..<state.pointee.unused where deadlines[number] != .max {
             deadlines[number] = deadline(rows[number].reservation)
             rows[number].reservation.deadline = deadlines[number]
-        }
-    }
-
-    /// Adds a bucket, and moves the rows there that belong to it. All of them come from one other bucket.
-    private func addBucket() {
-        let new = state.pointee.bucketCount
-        if new > state.pointee.mask { state.pointee.mask = state.pointee.mask * 2 + 1 }
-        let old = new & state.pointee.mask >> 1
-        var number = buckets[old]
-        buckets[old] = -1
-        buckets[new] = -1
-        state.pointee.bucketCount += 1
-        while number >= 0 {
-            let row = rows + Int(number)
-            let next = row.pointee.next
-            let bucket = state.pointee.bucket(row.pointee.fingerprint)
-            row.pointee.next = buckets[bucket]
-            buckets[bucket] = number
-            number = next
         }
     }
 }

@@ -14,6 +14,39 @@ struct Party: BitwiseCopyable {
     var nextProbe: UInt64 = 0
 }
 
+/// A view of what the ledger counts for the participants of reservations. It is valid until an account is added.
+struct Parties {
+    let accounts: UnsafeMutablePointer<AccountRow>
+    let rows: UnsafeMutablePointer<Party>
+    /// See `ShardLedger.reservedSums`.
+    let reservedSums: CapUsage.Sums
+
+    /// The row of a participant's sponsor, or its own. Their authorisations are counted together.
+    @inline(__always)
+    func holder(of slot: Int) -> UnsafeMutablePointer<Party> {
+        let sponsor = Int(accounts[slot].sponsorSlot)
+        return rows + (sponsor >= 0 ? sponsor : slot)
+    }
+
+    @inline(__always)
+    func began(_ reservation: Reservation) {
+        rows[reservation.debtor].reserved += reservation.record.amount
+        holder(of: reservation.authoriser).pointee.waiting += 1
+        holder(of: reservation.instructing).pointee.instructed += 1
+        guard reservation.instructing != reservation.debtor else { return }
+        reservedSums.add(reservation.record.amount, holder: reservation.instructing, debtor: reservation.debtor)
+    }
+
+    @inline(__always)
+    func ended(_ reservation: Reservation) {
+        rows[reservation.debtor].reserved -= reservation.record.amount
+        holder(of: reservation.authoriser).pointee.waiting -= 1
+        holder(of: reservation.instructing).pointee.instructed -= 1
+        guard reservation.instructing != reservation.debtor else { return }
+        reservedSums.subtract(reservation.record.amount, holder: reservation.instructing, debtor: reservation.debtor)
+    }
+}
+
 // An example. Bank 104 has 100.00, and institution 7 sends a payment of 25.00 that the bank must authorise.
 //
 // 1. `reserve`: 104 has 75.00 available. The index slot of the id names this record, with the outcome `reserved`.
@@ -38,67 +71,71 @@ extension ShardLedger {
     /// - Parameter day: the position of the id's business day in `days`.
     @inline(never)
     func reserve(
-        _ record: Instruction, _ ordinal: UInt64, _ fingerprint: UInt64, _ payment: CheckedPayment, day: Int,
-        _ context: RecordContext
+        _ record: RecordView, _ ordinal: UInt64, _ payment: CheckedPayment, day: Int, _ context: RecordContext
     ) -> Outcome {
         let debtorAuthorises = record.authorisedBy == .debtor
         let authoriser = debtorAuthorises ? payment.debtor : payment.creditor
-        let responseTimeout = accounts.rows.base[authoriser].responseTimeout
+        let responseTimeout = context.accounts[authoriser].responseTimeout
         var deadline = context.ledgerTime + UInt64(max(record.timeoutOrReason, responseTimeout)) * 100_000
         if record.acceptBy != 0 {
-            let latest = calendar.start(of: record.id.day).rawValue + UInt64(record.acceptBy) * 1_000
+            let latest = scratch.days[day].start + UInt64(record.acceptBy) * 1_000
             // A sender cannot shorten an authoriser's response timeout. Otherwise it could make it look offline.
             if latest < context.ledgerTime + UInt64(responseTimeout) * 100_000 { return .acceptByPassed }
             deadline = min(deadline, latest)
         }
-        let instructing = context.ids.find(UInt64(record.id.instructing.rawValue))
-        if exceedsReservedCap(payment, of: instructing, context) { return .permissionLimitExceeded }
-        guard mayRequest(authoriser, for: instructing, at: context.ledgerTime) else {
+        if exceedsReservedCap(payment, context) { return .permissionLimitExceeded }
+        guard mayRequest(authoriser, for: payment.instructing, context) else {
             RareEvent.partyOffline.happened()
             return debtorAuthorises ? .debtorOffline : .creditorOffline
         }
         var cap = Reservation.Cap.none
         if payment.cappedPermission >= 0 {
-            cap = permissions.rows[payment.cappedPermission].key.scope == 0 ? .specific : .ofKind
+            cap = context.permissions[payment.cappedPermission].key.scope == 0 ? .specific : .ofKind
         }
         context.take(payment, scratch.days + day)
-        let reservation = Reservation(
-            record: record, ordinal: Ordinal(ordinal), deadline: deadline, cap: cap, debtor: payment.debtor,
-            creditor: payment.creditor, instructing: instructing)
-        reservations.insert(reservation, fingerprint)
-        began(reservation)
-        days[day].reservations += 1
+        let reservation = reservations.insert(
+            Reservation(
+                record: record.instruction, ordinal: Ordinal(ordinal), deadline: deadline, cap: cap,
+                debtor: payment.debtor, creditor: payment.creditor, instructing: payment.instructing))
+        context.parties.began(reservation.pointee)
+        scratch.days[day].reservations += 1
         return .reserved
     }
 
     /// Ends the reservation of a record's id. Returns `nil` and changes nothing if the record must not end it.
+    ///
+    /// - Parameter reservedAt: the ordinal in the index slot of the id.
     @inline(never)
     func end(
-        _ record: Instruction, _ ordinal: UInt64, _ fingerprint: UInt64, day: Int, _ context: RecordContext
+        _ record: RecordView, _ ordinal: UInt64, reservedAt: Ordinal, day: Int, _ context: RecordContext
     ) -> Outcome? {
-        guard record.error == nil, let number = reservations.find(record.id, fingerprint) else { return nil }
-        let reservation = reservations[number]
-        guard var outcome = reservation.outcome(of: record, at: context.ledgerTime) else { return nil }
-        if outcome.isAccepted { outcome = reservation.checkRights(context) }
-        reservations.remove(number)
-        ended(reservation)
-        days[day].reservations -= 1
+        guard record.instruction.isPlainApproval || record.isValid,
+            let number = reservations.find(record.id, at: reservedAt)
+        else { return nil }
+        let reservation = reservations.address(of: number)
+        let payment = RecordView(0, of: reservation)
+        let isLate = context.ledgerTime > reservation.pointee.deadline
+        guard var outcome = payment.outcome(of: record, isLate: isLate) else { return nil }
+        if outcome.isAccepted { outcome = reservation.pointee.checkRights(context) }
+        context.parties.ended(reservation.pointee)
+        scratch.days[day].reservations -= 1
         if !outcome.isAccepted {
-            release(reservation, day)
-        } else if reservation.record.amount > 0 {
-            context.book(reservation.record.amount, from: reservation.debtor, to: reservation.creditor)
+            release(reservation.pointee, day)
+        } else if payment.amount > 0 {
+            context.book(payment.amount, from: reservation.pointee.debtor, to: reservation.pointee.creditor)
         }
-        endProduct(reservation.record, as: outcome, at: ordinal)
-        note(record.act, outcome, of: reservation, ordinal, at: context.ledgerTime)
+        endProduct(payment, as: outcome, at: ordinal)
+        note(record.act, outcome, of: reservation.pointee, ordinal, context)
+        reservations.remove(number)
         return outcome
     }
 
     // MARK: Funds
 
     /// Whether the instructing participant would keep more of the debtor's funds reserved than its permission allows.
-    private func exceedsReservedCap(_ payment: CheckedPayment, of instructing: Int, _ context: RecordContext) -> Bool {
+    private func exceedsReservedCap(_ payment: CheckedPayment, _ context: RecordContext) -> Bool {
         payment.permission >= 0
-            && reservedSums.used(holder: instructing, debtor: payment.debtor) + payment.amount
+            && context.parties.reservedSums.used(holder: payment.instructing, debtor: payment.debtor) + payment.amount
                 > context.permissions[payment.permission].reservedCap
     }
 
@@ -106,7 +143,7 @@ extension ShardLedger {
     private func release(_ reservation: Reservation, _ day: Int) {
         post(Int128(reservation.record.amount), to: reservation.debtor)
         guard let key = permissionKey(of: reservation) else { return }
-        days[day].caps.subtract(
+        scratch.days[day].caps.subtract(
             reservation.record.amount, holder: permissions.find(key)!, debtor: reservation.debtor)
     }
 
@@ -124,16 +161,18 @@ extension ShardLedger {
     // MARK: Quotas and offline authorisers
 
     /// Whether a participant may get another authorisation request from `instructing` now.
-    private func mayRequest(_ authoriser: Int, for instructing: Int, at time: UInt64) -> Bool {
-        let parties = accounts.parties.base
+    private func mayRequest(_ authoriser: Int, for instructing: Int, _ context: RecordContext) -> Bool {
+        let parties = context.parties
+        let time = context.ledgerTime
         // One participant gets at most half of the table, as sender or as authoriser. Because the two are added, a
         // sender gets at most a third against one bank, and others can still reach this bank.
-        let taken = Int(parties[holder(of: authoriser)].waiting) + Int(parties[holder(of: instructing)].instructed)
+        let taken = Int(
+            parties.holder(of: authoriser).pointee.waiting + parties.holder(of: instructing).pointee.instructed)
         guard taken < options.reservations - reservations.count else { return false }
-        let next = parties[authoriser].nextProbe
+        let next = parties.rows[authoriser].nextProbe
         if next == 0 { return true }
         guard next <= time else { return false }
-        parties[authoriser].nextProbe = time + Limits.offlineProbeInterval
+        parties.rows[authoriser].nextProbe = time + Limits.offlineProbeInterval
         return true
     }
 
@@ -141,15 +180,16 @@ extension ShardLedger {
     /// timely response since that request.
     ///
     /// A late response changes nothing. After an outage of this shard, the responses of all banks are late.
+    @inline(__always)
     private func note(
-        _ act: Act?, _ outcome: Outcome, of reservation: Reservation, _ ordinal: UInt64, at time: UInt64
+        _ act: Act?, _ outcome: Outcome, of reservation: Reservation, _ ordinal: UInt64, _ context: RecordContext
     ) {
-        let party = accounts.parties.base + reservation.authoriser
+        let party = context.parties.rows + reservation.authoriser
         switch act {
         case .expire:
             RareEvent.reservationExpired.happened()
             if party.pointee.lastResponse < reservation.ordinal.rawValue, party.pointee.nextProbe == 0 {
-                party.pointee.nextProbe = time + Limits.offlineProbeInterval
+                party.pointee.nextProbe = context.ledgerTime + Limits.offlineProbeInterval
             }
         case .accept, .reject:
             if ordinal % 16 == 0 { respondedSample.append(reservation.ordinal) }
@@ -166,7 +206,8 @@ extension ShardLedger {
     /// Otherwise one participant could keep a bank offline for all others: it would send the one probe that the bank
     /// gets in a second, and cancel it at once. And a bank can let one request time out without looking dead.
     @inline(never)
-    func noteResponse(_ record: Instruction, _ ordinal: UInt64) {
+    func noteResponse(_ view: RecordView, _ ordinal: UInt64) {
+        let record = view.instruction
         guard record.error == nil, record.act == .accept || record.act == .reject,
             let party = record.authoriser.flatMap({ accounts.slot(of: $0) })
         else { return }
@@ -183,30 +224,14 @@ extension ShardLedger {
         return sponsor >= 0 ? sponsor : slot
     }
 
-    func began(_ reservation: Reservation) {
-        accounts.parties.base[reservation.debtor].reserved += reservation.record.amount
-        accounts.parties.base[holder(of: reservation.authoriser)].waiting += 1
-        accounts.parties.base[holder(of: reservation.instructing)].instructed += 1
-        guard reservation.instructing != reservation.debtor else { return }
-        reservedSums.add(reservation.record.amount, holder: reservation.instructing, debtor: reservation.debtor)
+    var parties: Parties {
+        Parties(accounts: accounts.rows.base, rows: accounts.parties.base, reservedSums: reservedSums.sums)
     }
-
-    private func ended(_ reservation: Reservation) {
-        accounts.parties.base[reservation.debtor].reserved -= reservation.record.amount
-        accounts.parties.base[holder(of: reservation.authoriser)].waiting -= 1
-        accounts.parties.base[holder(of: reservation.instructing)].instructed -= 1
-        guard reservation.instructing != reservation.debtor else { return }
-        reservedSums.subtract(reservation.record.amount, holder: reservation.instructing, debtor: reservation.debtor)
-    }
-}
-
-extension Ordinal {
-    /// One access to a property of a class, where `max` would need two.
-    fileprivate mutating func raise(to other: Ordinal) { if other > self { self = other } }
 }
 
 extension Reservation {
     /// The outcome of a timely approval. The funds are reserved, but an operator may have suspended a party since.
+    @inline(__always)
     fileprivate func checkRights(_ context: RecordContext) -> Outcome {
         var permission = -1
         let outcome = context.checkRights(
@@ -214,17 +239,19 @@ extension Reservation {
         if outcome != .accepted { RareEvent.approvedWhileBlocked.happened() }
         return outcome
     }
+}
 
-    /// The outcome with which a record ends this reservation; `nil` if it must not end it.
-    fileprivate func outcome(of record: Instruction, at time: UInt64) -> Outcome? {
-        let timeout = self.record.authorisedBy == .debtor ? Outcome.debtorTimeout : .creditorTimeout
-        let isLate = time > deadline
+extension RecordView {
+    /// The outcome with which a record ends the reservation of this payment; `nil` if it must not end it.
+    @inline(__always)
+    fileprivate func outcome(of record: RecordView, isLate: Bool) -> Outcome? {
+        let timeout = authorisedBy == .debtor ? Outcome.debtorTimeout : .creditorTimeout
         switch record.act {
-        case .note where record.kind == .queryOrVoid:
+        case .note where record.kindCode == InstructionKind.queryOrVoid.rawValue:
             RareEvent.cancelledWhileReserved.happened()
             return isLate ? timeout : .voided
         case .accept, .cancel, .reject, .expire:
-            guard record.hasSameBody(as: self.record) else {
+            guard record.hasSameBody(as: self) else {
                 RareEvent.conflictingResponse.happened()
                 return nil
             }
@@ -234,7 +261,7 @@ extension Reservation {
                 return isLate ? timeout : .voided
             }
             if isLate { RareEvent.lateResponse.happened() }
-            return isLate ? timeout : record.act == .accept ? .accepted : record.reason
+            return isLate ? timeout : record.act == .accept ? .accepted : record.instruction.reason
         default: return nil
         }
     }

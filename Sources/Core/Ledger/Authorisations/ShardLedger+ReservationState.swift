@@ -26,8 +26,14 @@ extension ShardLedger {
 
     /// Participants, permissions and days must be restored before.
     func restoreReservations(_ reader: inout WireReader) throws(WireError) {
+        var ids: Set<TransactionID> = []
+        var lowest = Ordinal.zero
         for _ in 0..<(try reader.count("reservations", atMost: options.reservations)) {
-            try restoreReservation(&reader)
+            let reservation = try restoreReservation(&reader)
+            guard reservation.ordinal >= lowest, ids.insert(reservation.record.id).inserted else {
+                throw .invalid(field: "reservation", value: reservation.ordinal.rawValue)
+            }
+            lowest = reservation.ordinal.next
         }
         for _ in 0..<(try reader.count("authorisers", atMost: accounts.count)) {
             let slot = try known(try reader.id())
@@ -36,18 +42,16 @@ extension ShardLedger {
         }
     }
 
-    private func restoreReservation(_ reader: inout WireReader) throws(WireError) {
+    private func restoreReservation(_ reader: inout WireReader) throws(WireError) -> Reservation {
         let ordinal: Ordinal = try reader.id()
         let deadline = try reader.u64()
         let cap = try reader.u8()
         let record = try reader.raw(Instruction.size).loadUnaligned(as: Instruction.self)
         let day = days.firstIndex { $0.day == record.id.day }
-        let fingerprint = fingerprint(record.id)
         // In the table, the largest number stands for a free row.
         guard ordinal < nextOrdinal, deadline < .max, let cap = Reservation.Cap(rawValue: cap), let day,
             record.error == nil, record.act == .payment, record.needsAuthorisation,
-            record.amount <= Limits.maximumAmount,
-            reservations.find(record.id, fingerprint) == nil
+            record.amount <= Limits.maximumAmount
         else { throw .invalid(field: "reservation", value: ordinal.rawValue) }
         let reservation = Reservation(
             record: record, ordinal: ordinal, deadline: deadline, cap: cap, debtor: try known(record.id.debtor),
@@ -55,8 +59,9 @@ extension ShardLedger {
         if let key = permissionKey(of: reservation), permissions.find(key) == nil {
             throw .invalid(field: "permission of a reservation", value: ordinal.rawValue)
         }
-        reservations.insert(reservation, fingerprint)
+        reservations.insert(reservation)
         days[day].reservations += 1
+        return reservation
     }
 
     /// Makes the reserved slots, and deducts the reserved funds from the participants' available liquidity. Their
@@ -67,7 +72,7 @@ extension ShardLedger {
             index.store(
                 IndexSlot(fingerprint.key(reservation.record.id), ordinal: reservation.ordinal, outcome: .reserved))
             post(-Int128(reservation.record.amount), to: reservation.debtor)
-            began(reservation)
+            parties.began(reservation)
         }
     }
 }

@@ -34,18 +34,18 @@ struct DayRow: BitwiseCopyable {
     var isClosing: Bool
     /// Whether the entry has written a slot of this day.
     var isWritten = false
+    /// See `Day.reservations`, which gets this number after the entry.
+    var reservations: Int
     /// The ceilings and the sums belong to the `Day`, which lives longer than this row is used.
     let ceilings: Ceilings.Cells
-    private let sums: Unmanaged<CapUsage>
+    let caps: CapUsage.Sums
 
     init(_ day: Day, start: WallTime, isClosing: Bool) {
         self.day = day.day.rawValue
         self.start = start.rawValue
         self.isClosing = isClosing
         ceilings = day.ceilings.cells
-        sums = .passUnretained(day.caps)
+        caps = day.caps.sums
+        reservations = day.reservations
     }
-
-    /// The sums under daily caps on this day.
-    var caps: CapUsage { sums.takeUnretainedValue() }
 }

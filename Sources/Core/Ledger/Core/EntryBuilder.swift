@@ -69,7 +69,7 @@ package struct EntryBuilder: ~Copyable {
         body(&sections)
         let length = sections.count - before - 8
         guard length <= room else {
-            sections.bytes.removeLast(sections.count - before)
+            sections.truncate(to: before)
             return false
         }
         sections.patch(u32: UInt32(length), at: before + 4)
@@ -90,7 +90,7 @@ package struct EntryBuilder: ~Copyable {
     ) -> Slab {
         defer {
             slab.zeros(EntryHeader.size)
-            sections.bytes.removeAll(keepingCapacity: true)
+            sections.truncate(to: 0)
             facts.removeAll(keepingCapacity: true)
             recordCount = 0
             sectionCount = 0
@@ -100,7 +100,7 @@ package struct EntryBuilder: ~Copyable {
             sectionCount: sectionCount, flags: flush ? EntryHeader.flushFlag : 0, windows: windows,
             timeShift: timeShift, horizon: horizon, factCount: facts.count, version: version)
         slab.overwriteStart { header.encode(into: &$0) }
-        sections.bytes.withUnsafeBytes { slab.append($0) }
+        sections.withBytes { slab.append($0) }
         facts.withUnsafeBytes { slab.append($0) }
         // Followers may need the entry for some time. A small entry must not occupy a large slab until then.
         return slab.count < slab.capacity / 4 ? slab.sealCopy() : slab.sealRenewing()

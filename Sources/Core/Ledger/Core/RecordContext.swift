@@ -5,6 +5,7 @@ struct CheckedPayment {
     var amount: UInt64 = 0
     var debtor = 0
     var creditor = 0
+    var instructing = 0
     /// The debtor's sponsor; −1 = there is none.
     var sponsor = -1
     /// The permission that allows the payment; −1 = the debtor instructs it.
@@ -20,11 +21,12 @@ struct CheckedPayment {
 ///                   └─────► any other outcome
 ///
 /// Every address is used only with slots and cells from the tables of the same ledger. The addresses stay valid,
-/// because these tables do not grow while records are applied. Only the sums under daily caps can grow. They are not
-/// used by address, but through their class.
+/// because these tables do not grow while records are applied. Only the sums under caps can grow, and their view
+/// allows for that.
 struct RecordContext {
     let fingerprint: Fingerprint
     let accounts: UnsafeMutablePointer<AccountRow>
+    let parties: Parties
     let ids: NumberTable.Reader
     let permissions: UnsafeMutablePointer<PermissionRow>
     let specificPermissions: NumberTable.Reader
@@ -36,26 +38,6 @@ struct RecordContext {
     let cellBits: UnsafeMutablePointer<UInt64>
     let lineCounts: UnsafeMutablePointer<UInt32>
     let ledgerTime: UInt64
-    let plainKinds = InstructionKinds.plain.rawValue
-
-    /// Whether a record is a plain payment without a bill, and `Instruction.error` finds nothing wrong with it.
-    @inline(__always)
-    func isPlainPayment(_ record: RecordView) -> Bool {
-        let id = record.id
-        let related = record.relatedID
-        let kind = record.kindCode
-        let authorisation = UInt16(record.authorisedBy.rawValue) | record.timeoutOrReason
-        return related.parties | related.dayAndSequence == 0 && !id.isNote
-            && (authorisation == 0 || hasValidAuthorisation(record)) && kind < 64
-            && plainKinds &>> UInt64(kind) & 1 == 1 && id.debtor.rawValue != 0 && id.instructing.rawValue != 0
-    }
-
-    /// Whether a payment names one authoriser and a valid timeout.
-    @inline(__always)
-    private func hasValidAuthorisation(_ record: RecordView) -> Bool {
-        (record.authorisedBy == .debtor || record.authorisedBy == .creditor)
-            && record.timeoutOrReason &- 1 < Limits.longestTimeout
-    }
 
     /// Changes nothing. The first rule that applies gives the outcome. docs/reference/entries.md, "Records", lists the
     /// rules in their order.
@@ -115,6 +97,7 @@ struct RecordContext {
         payment.amount = amount
         payment.debtor = debtorSlot
         payment.creditor = creditorSlot
+        payment.instructing = instructingSlot
         payment.sponsor = sponsorSlot
         return .accepted
     }

@@ -1,3 +1,4 @@
+import CSuanpanPrefetch
 import SuanpanClearingModel
 
 /// A record in an entry. Its fields are read where they are, because a copy of each record would slow apply down.
@@ -20,6 +21,17 @@ struct RecordView {
     @inline(__always) var authorisedBy: AuthorisingSide { instruction.authorisedBy }
     @inline(__always) var acceptBy: UInt32 { instruction.acceptBy }
     @inline(__always) var timeoutOrReason: UInt16 { instruction.timeoutOrReason }
+    @inline(__always) var act: Act? { Act(rawValue: kindCode >> 5) }
+
+    /// Whether `Instruction.error` finds nothing wrong. It needs a copy of the record.
+    @inline(never) var isValid: Bool { instruction.error == nil }
+
+    /// Brings the record into the CPU cache. It may be past the end of the entry.
+    @inline(__always)
+    func prefetch() {
+        suanpan_prefetch(base)
+        suanpan_prefetch(base + 64)
+    }
 
     // MARK: The body
 
@@ -27,6 +39,7 @@ struct RecordView {
     // summed and compared in words of 64 bits, as docs/reference/entries.md defines it.
 
     private static var firstBodyWord: Int { 2 }
+    private static var agreementWord: Int { 11 }
 
     @inline(__always)
     private func bodyWord(_ i: Int) -> UInt64 {
@@ -52,27 +65,25 @@ struct RecordView {
         return (sum &* 0x9E37_79B9_7F4A_7C15) >> 48
     }
 
-    fileprivate static func haveSameBody(_ one: Instruction, _ other: Instruction) -> Bool {
-        withUnsafePointer(to: one) { one in
-            withUnsafePointer(to: other) { other in
-                let one = RecordView(0, of: one)
-                let other = RecordView(0, of: other)
-                var difference: UInt64 = 0
-                for i in firstBodyWord..<Instruction.size / 8 { difference |= one.bodyWord(i) ^ other.bodyWord(i) }
-                return difference == 0
-            }
+    /// Whether two records with the same id have the same body.
+    func hasSameBody(as other: RecordView) -> Bool {
+        var difference: UInt64 = 0
+        for i in Self.firstBodyWord..<Instruction.size / 8 where i != Self.agreementWord {
+            difference |= bodyWord(i) ^ other.bodyWord(i)
         }
+        guard difference == 0 else { return false }
+        let own = bodyWord(Self.agreementWord)
+        let others = other.bodyWord(Self.agreementWord)
+        // The bank's approval of a signing fills in the agreement number. Two approvals with two numbers are different.
+        return own == others || instruction.kind == .sign && (own == 0 || others == 0)
     }
 }
 
 extension Instruction {
     /// Whether two records with the same id have the same body.
     func hasSameBody(as other: Instruction) -> Bool {
-        if RecordView.haveSameBody(self, other) { return true }
-        // The bank's approval of a signing fills in the agreement number. Two approvals with two numbers are different.
-        guard kind == .sign, agreement == 0 || other.agreement == 0 else { return false }
-        var filled = self
-        filled.agreement = other.agreement
-        return RecordView.haveSameBody(filled, other)
+        withUnsafePointer(to: self) { one in
+            withUnsafePointer(to: other) { RecordView(0, of: one).hasSameBody(as: RecordView(0, of: $0)) }
+        }
     }
 }

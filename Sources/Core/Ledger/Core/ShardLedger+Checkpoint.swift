@@ -36,7 +36,7 @@ extension ShardLedger {
         products.encode(into: &writer)
         encodeIndex(&writer)
         encodeStreams(&writer)
-        return Slab(writer.bytes)
+        return Slab(writer)
     }
 
     private func encodeDirectory(_ writer: inout WireWriter) {
@@ -67,7 +67,7 @@ extension ShardLedger {
         for day in closedDays + days {
             writer.id(day.day)
             writer.u16(0)
-            writer.u32(UInt32(day.caps.rows.count))
+            writer.u32(UInt32(day.caps.count))
             writer.id(day.openedAt)
             writer.id(day.ordinals.lowerBound)
             writer.id(day.ordinals.upperBound)
@@ -93,7 +93,7 @@ extension ShardLedger {
 
     /// Sorts by permission and debtor, not by slot, because a restored replica may have other slots.
     private func sortedCaps(_ caps: CapUsage) -> [CapUsage.Row] {
-        (0..<caps.rows.count).map { caps.rows[$0] }.sorted { a, b in
+        caps.rows.sorted { a, b in
             let x = permissions.rows[Int(a.holder)].key
             let y = permissions.rows[Int(b.holder)].key
             return x != y ? x < y : accounts.rows[Int(a.debtor)].id < accounts.rows[Int(b.debtor)].id

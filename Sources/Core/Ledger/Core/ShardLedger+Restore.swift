@@ -122,9 +122,9 @@ extension ShardLedger {
                 }
                 let debtor = try known(try reader.id())
                 let used = try reader.u64()
-                guard used <= Limits.maximumNetDebitCap, day.caps.used(holder: permission, debtor: debtor) == 0
+                guard used <= Limits.maximumNetDebitCap, day.caps.sums.used(holder: permission, debtor: debtor) == 0
                 else { throw .invalid(field: "daily sum", value: used) }
-                day.caps.add(used, holder: permission, debtor: debtor)
+                day.caps.sums.add(used, holder: permission, debtor: debtor)
             }
             if isClosed { closedDays.append(day) } else { days.append(day) }
         }

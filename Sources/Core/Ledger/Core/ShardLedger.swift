@@ -173,6 +173,7 @@ package final class ShardLedger {
         secret = new
         fingerprint = Fingerprint(secret: new, mask: options.fingerprintMask)
         reservedSums = CapUsage(new)
+        reservations.spread(by: SipHash.factor(.reservations, of: new))
         products.learn(new)
     }
 

@@ -71,7 +71,7 @@ package struct ShardRestore {
         let size = MemoryLayout<IndexSlot>.size
         let bytes = try reader.raw(min(left.slots, reader.left / size, RecordScratch.blockSize) * size)
         ledger.index.lookAhead(bytes)
-        let slots = UnsafeMutableBufferPointer(start: ledger.scratch.finalSlots.base, count: bytes.count / size)
+        let slots = UnsafeMutableBufferPointer(start: ledger.scratch.finalSlots, count: bytes.count / size)
         UnsafeMutableRawBufferPointer(slots).copyMemory(from: bytes)
         var next = memtable.slotsEnd
         for slot in slots {

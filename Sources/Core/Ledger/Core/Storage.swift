@@ -1,3 +1,5 @@
+import CSuanpanPrefetch
+
 /// An array of trivial elements that can grow. A loop takes the address of the elements once.
 ///
 /// A Swift array gives the address of its elements only inside a closure, and the apply loop would need about a dozen
@@ -64,10 +66,16 @@ final class NumberTable {
         let mask: Int
         let shift: UInt64
 
+        @inline(__always)
+        private func home(_ key: UInt64) -> Int { Int(truncatingIfNeeded: (key &* 0x9E37_79B9_7F4A_7C15) &>> shift) }
+
+        @inline(__always)
+        func prefetch(_ key: UInt64) { suanpan_prefetch(cells + home(key)) }
+
         /// The number of a key; −1 if the key is unknown. The search always ends, because the table is never full.
         @inline(__always)
         func find(_ key: UInt64) -> Int {
-            var at = Int(truncatingIfNeeded: (key &* 0x9E37_79B9_7F4A_7C15) &>> shift)
+            var at = home(key)
             while true {
                 let cell = cells[at]
                 if cell.key == key && cell.value != 0 { return Int(cell.value) &- 1 }

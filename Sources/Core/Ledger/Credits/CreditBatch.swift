@@ -91,7 +91,7 @@ package struct CreditBatch: Hashable, Sendable {
         writer.id(window)
         writer.id(completeThrough)
         lines.withUnsafeBytes { writer.raw($0) }
-        bytes = Slab(writer.bytes)
+        bytes = Slab(writer)
         hash = key.hash(bytes)
         self.source = source
         self.destination = destination

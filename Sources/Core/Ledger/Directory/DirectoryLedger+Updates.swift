@@ -79,7 +79,7 @@ extension DirectoryLedger {
         writer.u32(0)
         map?.encode(into: &writer)
         writer.patch(u32: UInt32(writer.count - lengthAt - 4), at: lengthAt)
-        return Slab(writer.bytes)
+        return Slab(writer)
     }
 
     /// Restores the directory that encoded `state`.

@@ -81,37 +81,86 @@ final class CapUsage {
         var holder: UInt32
         var debtor: UInt32
         var used: UInt64
+
+        fileprivate var isFree: Bool { holder == .max }
     }
 
-    private let table = NumberTable()
-    /// Clients choose which debtors they debit. Without this factor, they could choose debtors that are neighbours in
-    /// the table, and each search would be long.
-    private let factor: UInt64
-    let rows = Storage<Row>(repeating: Row(holder: 0, debtor: 0, used: 0), count: 0)
+    /// A hash table with linear probing, at most half full.
+    fileprivate struct Table: BitwiseCopyable {
+        var cells: UnsafeMutablePointer<Row>
+        var size: Int
+        var count = 0
+        /// Clients choose which debtors they debit. Without this secret factor, they could choose debtors that are
+        /// neighbours in the table, and each search would be long.
+        let factor: UInt64
 
-    init(_ secret: ClusterSecret) { factor = SipHash.factor(.dailySums, of: secret) }
+        init(size: Int, factor: UInt64) {
+            self.size = size
+            self.factor = factor
+            cells = .allocate(capacity: size)
+            cells.initialize(repeating: Row(holder: .max, debtor: 0, used: 0), count: size)
+        }
 
-    /// The factor is odd, so different pairs keep different keys.
-    private func key(_ holder: Int, _ debtor: Int) -> UInt64 { (UInt64(holder) << 32 | UInt64(debtor)) &* factor }
+        var rows: [Row] { UnsafeBufferPointer(start: cells, count: size).filter { !$0.isFree } }
 
-    func used(holder: Int, debtor: Int) -> UInt64 {
-        let row = table.find(key(holder, debtor))
-        return row < 0 ? 0 : rows[row].used
-    }
+        /// The cell of a sum, or the free cell where it belongs.
+        @inline(__always)
+        func cell(_ holder: UInt32, _ debtor: UInt32) -> UnsafeMutablePointer<Row> {
+            let hash = (UInt64(holder) << 32 | UInt64(debtor)) &* factor
+            var at = Int(truncatingIfNeeded: ShardLedger.mixed(hash, hash >> 32)) & (size &- 1)
+            while cells[at].holder != holder || cells[at].debtor != debtor, !cells[at].isFree {
+                at = (at &+ 1) & (size &- 1)
+            }
+            return cells + at
+        }
 
-    /// Takes back what was added before.
-    func subtract(_ amount: UInt64, holder: Int, debtor: Int) {
-        rows[table.find(key(holder, debtor))].used -= amount
-    }
-
-    func add(_ amount: UInt64, holder: Int, debtor: Int) {
-        let key = key(holder, debtor)
-        let row = table.find(key)
-        if row >= 0 {
-            rows[row].used += amount
-        } else {
-            table.insert(key, rows.count)
-            rows.append(Row(holder: UInt32(holder), debtor: UInt32(debtor), used: amount))
+        @inline(never)
+        mutating func insert(_ row: Row) {
+            cell(row.holder, row.debtor).pointee = row
+            count += 1
+            guard count * 2 > size else { return }
+            var larger = Table(size: size * 2, factor: factor)
+            for row in rows { larger.insert(row) }
+            cells.deallocate()
+            self = larger
         }
     }
+
+    /// A view of the sums for hot loops. It stays valid as long as the `CapUsage` exists, also when the table grows.
+    struct Sums: BitwiseCopyable {
+        fileprivate let table: UnsafeMutablePointer<Table>
+
+        func used(holder: Int, debtor: Int) -> UInt64 {
+            table.pointee.cell(UInt32(holder), UInt32(debtor)).pointee.used
+        }
+
+        /// Takes back what was added before.
+        func subtract(_ amount: UInt64, holder: Int, debtor: Int) {
+            table.pointee.cell(UInt32(holder), UInt32(debtor)).pointee.used -= amount
+        }
+
+        func add(_ amount: UInt64, holder: Int, debtor: Int) {
+            let cell = table.pointee.cell(UInt32(holder), UInt32(debtor))
+            if cell.pointee.isFree {
+                table.pointee.insert(Row(holder: UInt32(holder), debtor: UInt32(debtor), used: amount))
+            } else {
+                cell.pointee.used += amount
+            }
+        }
+    }
+
+    let sums = Sums(table: .allocate(capacity: 1))
+
+    init(_ secret: ClusterSecret) {
+        sums.table.initialize(to: Table(size: 16, factor: SipHash.factor(.dailySums, of: secret)))
+    }
+
+    deinit {
+        sums.table.pointee.cells.deallocate()
+        sums.table.deallocate()
+    }
+
+    var count: Int { sums.table.pointee.count }
+    /// In no particular order.
+    var rows: [Row] { sums.table.pointee.rows }
 }

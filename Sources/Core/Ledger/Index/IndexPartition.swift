@@ -1,3 +1,4 @@
+import CSuanpanPrefetch
 import SuanpanClearingModel
 
 /// The newest part of the transaction index: extendible hashing (Fagin, Nievergelt, Pippenger, Strong, TODS 1979).
@@ -53,6 +54,14 @@ package final class IndexPartition {
             IndexPartition.page(entry(fingerprint).pointee)
         }
 
+        /// Brings the line of a fingerprint into the CPU cache, and the next one, which is needed if the first is full.
+        @inline(__always)
+        func prefetch(_ fingerprint: UInt64) {
+            guard let page = page(fingerprint) else { return }
+            suanpan_prefetch(page + line(fingerprint))
+            suanpan_prefetch(page + (line(fingerprint) &+ slotsPerLine) & 255)
+        }
+
         /// The slot that has this key, or the free slot where it belongs. `nil` if `makeRoom` must create one.
         @inline(__always)
         func probe(_ key: IndexKey) -> UnsafeMutablePointer<IndexSlot>? {
@@ -67,8 +76,6 @@ package final class IndexPartition {
     private var directoryEntries = regionCount
     /// Nobody needs the final slots below this ordinal any more.
     @exclusivity(unchecked) package var floor = Ordinal.zero
-    /// `lookAhead` stores a result here. Without a result, the compiler would remove its memory reads.
-    private var touched: UInt64 = 0
 
     package init() {
         regions = .allocate(capacity: Self.regionCount)
@@ -103,19 +110,15 @@ package final class IndexPartition {
     /// Inserts a slot, or replaces the one with the same key.
     package func store(_ slot: IndexSlot) { (reader.probe(slot.key) ?? makeRoom(slot.key)).pointee = slot }
 
-    /// Reads the lines where these fingerprints belong, so that the lines are in the CPU cache when they are
-    /// needed. In a short loop of their own, about a dozen reads wait for main memory at the same time.
+    /// Brings the lines where these slots belong into the CPU cache.
     ///
     /// - Parameter slots: encoded slots, which begin with their fingerprints.
     func lookAhead(_ slots: UnsafeRawBufferPointer) {
         let reader = reader
-        var sum: UInt64 = 0
         for offset in stride(from: 0, to: slots.count, by: MemoryLayout<IndexSlot>.size) {
             let fingerprint = UInt64(littleEndian: slots.loadUnaligned(fromByteOffset: offset, as: UInt64.self))
-            guard let page = reader.page(fingerprint) else { continue }
-            sum ^= page[Self.line(fingerprint)].word
+            reader.prefetch(fingerprint)
         }
-        touched ^= sum
     }
 
     /// The page to which a directory entry leads; `nil` if there is no page yet.
@@ -127,15 +130,6 @@ package final class IndexPartition {
     /// Position of a fingerprint's line in the page: the number of its first slot.
     @inline(__always)
     static func line(_ fingerprint: UInt64) -> Int { Int(truncatingIfNeeded: (fingerprint >> 32) & 63) &* slotsPerLine }
-
-    /// The line that a look-up reads after `line`. This is the next line if `line` is full, and otherwise `line`
-    /// itself. After the last line of a page comes its first line.
-    @inline(__always)
-    static func after(_ line: UnsafePointer<IndexSlot>) -> UnsafePointer<IndexSlot> {
-        let next = UInt(bitPattern: line) &+ 64
-        let wrapped = next & 0xFFF == 0 ? next &- UInt(pageBytes) : next
-        return line[3].word == 0 ? line : UnsafePointer(bitPattern: wrapped)!
-    }
 
     /// Searches slot by slot, from the start of the fingerprint's own line (linear probing). Every line is filled from
     /// its front, so the search can end at the first free slot.

@@ -85,6 +85,7 @@ package struct Fingerprint: Sendable {
     @inline(__always)
     package func callAsFunction(_ id: TransactionID) -> UInt64 { key.hash(id.parties, id.dayAndSequence) & mask }
 
+    @inline(__always)
     package func key(_ id: TransactionID) -> IndexKey { IndexKey(fingerprint: self(id), tag: tag(id)) }
 
     /// Among a billion ids, two have the same fingerprint on one day in 37. With the tag, that is once in 26 years.

@@ -49,8 +49,8 @@ package final class Memtable {
         digest = sum
         openPart.raw(UnsafeRawBufferPointer(slots))
         guard openPart.count >= Self.partBytes else { return }
-        fullParts.append(Slab(openPart.bytes))
-        openPart.bytes.removeAll(keepingCapacity: true)
+        fullParts.append(Slab(openPart))
+        openPart.truncate(to: 0)
     }
 
     /// The ordinal after the last slot.
@@ -84,7 +84,7 @@ package final class Memtable {
 
     /// The encoded slots or rows. No item is divided between two slabs.
     package func items(_ kind: RunKind) -> [Slab] {
-        guard kind == .refunds else { return openPart.count > 0 ? fullParts + [Slab(openPart.bytes)] : fullParts }
+        guard kind == .refunds else { return openPart.count > 0 ? fullParts + [Slab(openPart)] : fullParts }
         let bytes = UnsafeRawBufferPointer(UnsafeBufferPointer(start: rows.base, count: rows.count))
         return stride(from: 0, to: bytes.count, by: Self.partBytes).map {
             Slab(copying: UnsafeRawBufferPointer(rebasing: bytes[$0...].prefix(Self.partBytes)))
@@ -100,6 +100,6 @@ package final class Memtable {
         head.u32(UInt32(slots.reduce(0) { $0 + $1.count } / MemoryLayout<IndexSlot>.size))
         head.u32(UInt32(rows.count))
         head.u64(UInt64(version.rawValue))
-        return [Slab(head.bytes)] + slots + items(.refunds)
+        return [Slab(head)] + slots + items(.refunds)
     }
 }

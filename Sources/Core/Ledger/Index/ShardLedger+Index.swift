@@ -97,11 +97,13 @@ extension ShardLedger {
     }
 
     /// Whether this payment waits for its authoriser.
-    package func isReserved(_ id: TransactionID) -> Bool { reservations.find(id, fingerprint(id)) != nil }
+    package func isReserved(_ id: TransactionID) -> Bool {
+        index.find(fingerprint.key(id)).map { isReserved(id, at: $0.ordinal) } ?? false
+    }
 
     /// Whether the record at this ordinal has reserved a payment that still waits.
     package func isReserved(_ id: TransactionID, at ordinal: Ordinal) -> Bool {
-        reservations.find(id, fingerprint(id)).map { reservations[$0].ordinal == ordinal } ?? false
+        reservations.find(id, at: ordinal) != nil
     }
 
     // MARK: Facts

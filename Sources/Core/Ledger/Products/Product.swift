@@ -7,7 +7,6 @@ import SuanpanWire
 struct NewRecord {
     let view: RecordView
     let ordinal: UInt64
-    let fingerprint: UInt64
     /// The position of the id's business day in `days`.
     let day: Int
     let fact: Fact
@@ -35,12 +34,14 @@ extension ShardLedger {
 
     /// Books or reserves a product's payment that has passed all checks.
     func pay(_ record: NewRecord, _ payment: CheckedPayment, _ context: RecordContext) -> Outcome {
-        pay(record.view, record.ordinal, record.fingerprint, payment, day: record.day, context)
+        pay(record.view, record.ordinal, payment, day: record.day, context)
     }
 
     /// The record with this ordinal has ended a reserved payment.
-    func endProduct(_ payment: Instruction, as outcome: Outcome, at ordinal: UInt64) {
-        if payment.kindCode == InstructionKind.refund.rawValue { endRefund(payment, as: outcome, at: ordinal) }
+    func endProduct(_ payment: RecordView, as outcome: Outcome, at ordinal: UInt64) {
+        if payment.kindCode == InstructionKind.refund.rawValue {
+            endRefund(payment.instruction, as: outcome, at: ordinal)
+        }
     }
 }
 

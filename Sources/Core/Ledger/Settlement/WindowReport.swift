@@ -26,7 +26,7 @@ struct KeptReport {
     init(_ report: WindowReport, key: SipHash) {
         var writer = WireWriter(reserving: 8 + report.rows.count * 72)
         report.encode(into: &writer)
-        bytes = Slab(writer.bytes)
+        bytes = Slab(writer)
         hash = key.hash(bytes)
     }
 

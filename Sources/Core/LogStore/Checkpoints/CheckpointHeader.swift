@@ -55,7 +55,7 @@ struct CheckpointHeader {
         writer.zeros(Self.chainOffset - writer.count)
         writer.u64(info.chain)
         writer.u32(writer.checksum(from: 0))
-        return Slab(writer.bytes)
+        return Slab(writer)
     }
 }
 

@@ -90,7 +90,7 @@ struct RunHeader {
         }
         writer.zeros(RunBlocks.size - writer.count)
         writer.bytes.withUnsafeMutableBytes { format.seal($0.baseAddress!, number: 0) }
-        return Slab(writer.bytes)
+        return Slab(writer)
     }
 }
 

@@ -50,7 +50,7 @@ struct ActiveSegment {
         guard tableStart >= end else { return nil }
         return TableFooter(
             cluster: cluster, segment: number, recordCount: recordCount, lastBatch: lastBatch, end: end,
-            flags: tableFlags, tableChecksum: table.bytes.withUnsafeBytes { crc32c($0) })
+            flags: tableFlags, tableChecksum: table.withBytes { crc32c($0) })
     }
 
     /// The summary if there is room for it, the table and the footer, and zeros before them to fill up the first block.
@@ -63,7 +63,7 @@ struct ActiveSegment {
             let last = size - FileFormat.alignment
             return last >= end ? (Slab([UInt8](repeating: 0, count: FileFormat.alignment)), last) : nil
         }
-        let records = table.bytes.withUnsafeBytes { SegmentTable.records(in: $0) } ?? []
+        let records = table.withBytes { SegmentTable.records(in: $0) } ?? []
         var summary = SegmentSummary(table: records).encoded(for: footer)
         if tableStart - summary.count < end { summary = [] }
         let offset = (tableStart - summary.count) / FileFormat.alignment * FileFormat.alignment
@@ -71,7 +71,7 @@ struct ActiveSegment {
         writer.zeros(tableStart - summary.count - offset)
         for part in [summary, table.bytes] { part.withUnsafeBytes { writer.raw($0) } }
         footer.encode(into: &writer, version: version)
-        return (Slab(writer.bytes), offset)
+        return (Slab(writer), offset)
     }
 }
 

@@ -59,7 +59,7 @@ struct SegmentSummary {
         var writer = WireWriter(reserving: rows.count * RecordHeader.size + Self.trailerBytes)
         for row in rows { row.encode(into: &writer) }
         writer.u32(UInt32(rows.count))
-        writer.u32(writer.bytes.withUnsafeBytes { crc32c($0, from: footer.tableChecksum) })
+        writer.u32(writer.withBytes { crc32c($0, from: footer.tableChecksum) })
         return writer.bytes
     }
 

@@ -20,8 +20,10 @@ final class SegmentTable {
     /// Adds the next log record in log order.
     func add(_ record: RecordHeader, slot: Int) {
         switch record.kind {
-        case .entry, .repair:
-            if record.kind == .entry { cut(slot, from: record.index) }
+        case .entry:
+            cut(slot, from: record.index)
+            refs[slot].append(ref(record, slot, after: refs[slot].count))
+        case .repair:
             let at = position(slot, record.index)
             if at < refs[slot].count, refs[slot][at].index == record.index {
                 refs[slot][at] = ref(record, slot, after: at)

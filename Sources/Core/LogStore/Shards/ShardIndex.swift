@@ -20,7 +20,17 @@ struct Extent: Hashable {
 struct ShardIndex {
     private(set) var extents: [Extent] = []
     /// The entries of all extents. There are thousands of extents, but without holes this is a single range.
-    private var readable = RangeSet<LogIndex>()
+    private var readable: RangeSet<LogIndex> {
+        get { earlier.union(RangeSet(appended)) }
+        set {
+            earlier = newValue
+            appended = .zero ..< .zero
+        }
+    }
+    private var earlier = RangeSet<LogIndex>()
+    /// The entries that were placed last, one after the other. To insert each into a `RangeSet` would cost as much as
+    /// all other work of the log for it.
+    private var appended = LogIndex.zero..<LogIndex.zero
 
     /// Forgets the entries from `index` on.
     mutating func cut(from index: LogIndex) {
@@ -50,7 +60,12 @@ struct ShardIndex {
     /// they arrive in order and are in the same segment.
     mutating func place(_ ref: EntryRef, segment: UInt64) {
         if find(ref.index) != nil { remove(IndexRange(from: ref.index, through: ref.index)) }
-        readable.insert(contentsOf: ref.index..<ref.index.next)
+        if appended.upperBound == ref.index {
+            appended = appended.lowerBound..<ref.index.next
+        } else {
+            earlier.insert(contentsOf: appended)
+            appended = ref.index..<ref.index.next
+        }
         var at = position(ref.index)
         if at > 0, extents[at - 1].segment == segment, extents[at - 1].last.next == ref.index {
             at -= 1

@@ -21,7 +21,7 @@ final class Bookkeeper: Sendable {
         journal = try FeedJournal(path: testbed.notifications)
     }
 
-    func receive(_ part: NotificationBatch, at bureau: Int, for participants: Set<ParticipantID>) {
+    func receive(_ part: NotificationBatch, at bureau: Int, for participants: ParticipantSet) {
         journal.receive(part, at: bureau, for: participants)
         if let time = part.lostAfter { books.withLock { $0.lose(part.shard, after: time, for: participants) } }
         books.withLock { $0.book(part.lines, for: participants) }

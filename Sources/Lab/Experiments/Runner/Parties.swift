@@ -89,7 +89,7 @@ final class Parties {
             let client = try SuanpanClient(topology: try testbed.workspace.topology(), identities: bureaus)
             clients.append(client)
             let start: FeedCursor = bookkeeper == nil ? .now(of: testbed.topology) : .start(of: testbed.topology)
-            for (identity, participants) in bureaus.map({ Set($0.participants) }).enumerated() {
+            for (identity, participants) in bureaus.map({ ParticipantSet($0.participants) }).enumerated() {
                 client.subscribe(to: .none, from: start, identity: identity) { [feeds, bookkeeper] event in
                     feeds.receive(event)
                     if case .received(let part) = event { bookkeeper?.receive(part, at: identity, for: participants) }

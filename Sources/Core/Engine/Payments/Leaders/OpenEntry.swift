@@ -19,9 +19,9 @@ struct OpenEntry: ~Copyable {
         count <= builder.recordRoom && (records == 0 || records + count <= limit)
     }
 
-    mutating func add(_ request: PendingRequest, records: UnsafeRawBufferPointer, facts: [Fact] = []) {
+    mutating func add(_ added: some Collection<PendingRequest>, records: UnsafeRawBufferPointer, facts: [Fact] = []) {
         builder.append(records: records, facts: facts)
-        requests.append(request)
+        requests.append(contentsOf: added)
     }
 
     /// Seals the entry and returns its bytes. Afterwards this entry is empty and can be filled again.

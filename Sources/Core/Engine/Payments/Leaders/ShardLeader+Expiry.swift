@@ -50,7 +50,7 @@ extension ShardLeader {
         }
         isEndingOverdue = true
         ends.withUnsafeBytes {
-            open.add(PendingRequest(reply: .nobody, count: ends.count, bytes: 0), records: $0)
+            open.add([PendingRequest(reply: .nobody, count: ends.count, bytes: 0)], records: $0)
         }
         queuedRecords += ends.count
         isQuiet = false

@@ -158,8 +158,8 @@ final class DuplicateCheck: NodePart {
         }
         switch check.kind {
         case .submit:
-            links.send(check.decisions[...], .submitReply, of: shard, delay: check.responseDelay, to: request.reply)
-        case .query: links.send(check.decisions[...], .queryReply, of: shard, to: request.reply)
+            links.send(check.decisions[...], .submitReply, of: shard, delay: check.responseDelay, to: [request])
+        case .query: links.send(check.decisions[...], .queryReply, of: shard, to: [request])
         case .fetch: links.send(FetchReply(check.decisions[0], check.fetched), to: request.reply)
         }
     }

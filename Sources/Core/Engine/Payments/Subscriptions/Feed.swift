@@ -1,4 +1,5 @@
 import SuanpanClearingModel
+import SuanpanLedger
 import SuanpanRaft
 import SuanpanWire
 
@@ -56,19 +57,52 @@ final class Feed {
     var isFull: Bool { lineCount == FeedFrame.maximumLines }
     var lineCount: Int { lines.count / PaymentNotification.size }
 
-    func add(_ line: PaymentNotification) { withUnsafeBytes(of: line) { lines.raw($0) } }
+    /// Adds the lines that this feed wants, until its frame is full. The matches that are left stay in `matches`.
+    ///
+    /// - Returns: the ordinal after the last line.
+    func add(_ matches: inout ArraySlice<ShardFeeds.Match>, of records: DecidedRecords) -> Ordinal {
+        var next = next
+        let wanted = matches.count { !$0.events.isDisjoint(with: filter) }
+        guard wanted > 0 else { return next }
+        let room = min(wanted, FeedFrame.maximumLines - lineCount) * PaymentNotification.size
+        var taken = 0
+        lines.append(atMost: room) { memory in
+            var written = 0
+            for match in matches {
+                if written == room { break }
+                taken += 1
+                let decision = records.decisions[Int(match.position)]
+                let ordinal = records.firstOrdinal + Int(decision.slot)
+                guard ordinal >= next, !match.events.isDisjoint(with: filter) else { continue }
+                next = ordinal.next
+                if decision.statusCode == SubmitStatus.expired.rawValue {
+                    miss()
+                } else {
+                    records.writeLine(of: decision, to: memory.baseAddress! + written)
+                    written += PaymentNotification.size
+                }
+            }
+            return written
+        }
+        matches = matches.dropFirst(taken)
+        return next
+    }
 
     /// The payment that comes next may be missing, because its day is no longer retained.
-    func miss() { isExpired = true }
+    func miss() {
+        RareEvent.cursorExpired.happened()
+        isExpired = true
+    }
 
     /// Writes a frame with all lines. Everything below `next` is sent then.
     func write(to output: inout OutputQueue, next: Ordinal) {
         self.next = next
         output.write {
-            FeedFrame.encode(
+            FeedFrame.encodeHead(
                 request: reply.request, shard: shard.shard, isExpired: isExpired, lostAfter: lostAfter, next: next,
-                epoch: shard.ledger.epoch, lines: lines.bytes, into: &$0)
+                epoch: shard.ledger.epoch, lineBytes: lines.count, into: &$0)
         }
+        output.move(&lines)
         lostAfter = nil
         drop()
     }
@@ -79,21 +113,67 @@ final class Feed {
     /// Forgets what was collected for the next frame.
     func drop() {
         // A quiet feed must not keep the memory of a busy moment.
-        lines.bytes.removeAll(keepingCapacity: lines.bytes.capacity <= 4_096)
+        if lines.capacity <= 4_096 { lines.truncate(to: 0) } else { lines = WireWriter() }
         isExpired = false
+    }
+}
+
+/// Records of one entry, with their decisions.
+struct DecidedRecords {
+    /// In the order of their slots. The status `expired` means that nobody knows any more what the record has decided.
+    let decisions: [Decision]
+    /// The ordinal of the entry's first record.
+    let firstOrdinal: Ordinal
+    /// Keeps `bytes` alive.
+    private let payload: Slab
+    private let bytes: UnsafeRawBufferPointer
+
+    init(_ decisions: [Decision], of entry: RaftEntry, firstOrdinal: Ordinal) {
+        self.decisions = decisions
+        self.firstOrdinal = firstOrdinal
+        payload = entry.payload
+        bytes = payload.bytes
+    }
+
+    @inline(__always)
+    private func address(of decision: Decision) -> UnsafeRawPointer {
+        let offset = EntryHeader.recordOffset(Int(decision.slot))
+        precondition(offset + Instruction.size <= bytes.count, "a decision has a record")
+        return bytes.baseAddress! + offset
+    }
+
+    /// The compiler loads only the fields that are used.
+    @inline(__always)
+    func record(of decision: Decision) -> Instruction { address(of: decision).loadUnaligned(as: Instruction.self) }
+
+    /// Writes the bytes of a `PaymentNotification`.
+    @inline(__always)
+    func writeLine(of decision: Decision, to line: UnsafeMutableRawPointer) {
+        line.storeBytes(of: decision, as: Decision.self)
+        (line + Decision.size).copyMemory(from: address(of: decision), byteCount: Instruction.size)
     }
 }
 
 /// The feeds of one shard, and how a payment finds those that it concerns.
 final class ShardFeeds {
+    /// A record that concerns an audience.
+    struct Match {
+        /// The position in `DecidedRecords.decisions`.
+        let position: UInt16
+        /// What the record is for the audience.
+        var events: FeedFilter
+    }
+
     /// Three full entries. With fewer, feeds would stay behind as long as clients send full entries.
     private static let keptBytes = 4 << 20
 
     /// The feeds of each audience, by its number.
     private var byAudience: [[Feed]] = []
     private(set) var count = 0
-    /// The feeds that the last payment concerns, and what it is for them.
-    private(set) var found: [(feed: Feed, events: FeedFilter)] = []
+    /// For each audience, by its number: what any of its feeds wants.
+    private var filters: [FeedFilter] = []
+    /// For each audience, by its number: the records that concern it. All are empty outside of `forEachFeed`.
+    private var matches: [[Match]] = []
     /// The entries that were applied since the present backlog read began; `nil` = there is no read, or there were too
     /// many. With them a feed that has read everything becomes live at once.
     private var newest: [RaftEntry]?
@@ -109,7 +189,12 @@ final class ShardFeeds {
     }
 
     func add(_ feed: Feed) {
-        while byAudience.count <= feed.audience { byAudience.append([]) }
+        while byAudience.count <= feed.audience {
+            byAudience.append([])
+            filters.append([])
+            matches.append([])
+        }
+        filters[feed.audience].formUnion(feed.filter)
         byAudience[feed.audience].append(feed)
         count += 1
     }
@@ -118,6 +203,7 @@ final class ShardFeeds {
         guard feed.state != .ended else { return }
         feed.state = .ended
         byAudience[feed.audience].removeAll { $0 === feed }
+        filters[feed.audience] = FeedFilter(byAudience[feed.audience].map(\.filter))
         count -= 1
         // Without feeds nobody keeps the entries that are applied.
         if isEmpty { newest = nil }
@@ -125,48 +211,50 @@ final class ShardFeeds {
 
     // MARK: The recipients of a payment's notification
 
-    /// Finds the feeds in this state that a payment may concern.
+    /// Calls `body` for each feed whose audience some of the records concern, with these records in their order.
     ///
-    /// - Parameter concerned: who is notified of its outcome; `all` = the outcome is not known yet.
-    func find(
-        _ payment: Instruction, _ ordinal: Ordinal, _ state: Feed.State, _ audiences: Audiences,
-        concerned: FeedFilter = .all
-    ) {
-        Self.find(payment, ordinal, state, audiences, concerned, in: byAudience, found: &found)
+    /// The records are sorted by audience first. So a feed is touched once for an entry, and not once for a payment.
+    func forEachFeed(of records: DecidedRecords, _ audiences: Audiences, _ body: (Feed, [Match]) -> Void) {
+        for audience in Self.match(records, audiences, filters, into: &matches) {
+            for feed in byAudience[audience] { body(feed, matches[audience]) }
+            // A quiet audience must not keep the memory of a busy moment.
+            let isSmall = matches[audience].capacity <= 1_024
+            matches[audience].removeAll(keepingCapacity: isSmall)
+        }
     }
 
-    /// It is static, so that exclusive access to the arrays is checked once for a payment.
-    private static func find(
-        _ payment: Instruction, _ ordinal: Ordinal, _ state: Feed.State, _ audiences: Audiences,
-        _ concerned: FeedFilter, in byAudience: [[Feed]], found: inout [(feed: Feed, events: FeedFilter)]
-    ) {
-        func find(_ events: FeedFilter, _ audience: Int) {
-            guard audience < byAudience.count else { return }
-            for feed in byAudience[audience] {
-                let wanted = feed.filter.intersection(events)
-                guard !wanted.isEmpty, feed.state == state, feed.next <= ordinal else { continue }
-                if let known = found.firstIndex(where: { $0.feed === feed }) {
-                    found[known].events.formUnion(wanted)
+    /// Returns the audiences that have matches. It is static, so that access to the arrays is checked only once.
+    private static func match(
+        _ records: DecidedRecords, _ audiences: Audiences, _ filters: [FeedFilter], into matches: inout [[Match]]
+    ) -> [Int] {
+        var found: [Int] = []
+        for (position, decision) in records.decisions.enumerated() {
+            @inline(__always)
+            func add(_ events: FeedFilter, to audience: Int) {
+                guard audience < filters.count, !events.isDisjoint(with: filters[audience]) else { return }
+                let last = matches[audience].count - 1
+                if last < 0 { found.append(audience) }
+                if last >= 0, matches[audience][last].position == position {
+                    matches[audience][last].events.formUnion(events)
                 } else {
-                    found.append((feed, wanted))
+                    matches[audience].append(Match(position: UInt16(position), events: events))
                 }
             }
+            @inline(__always)
+            func add(_ events: FeedFilter, for participant: ParticipantID) {
+                if !events.isEmpty { audiences.forEach(with: participant) { add(events, to: $0) } }
+            }
+
+            let payment = records.record(of: decision)
+            let concerned = decision.recipients(ofKind: payment.kindCode)
+            let ofDebtor: FeedFilter = payment.authorisedBy == .debtor ? .authorisations : []
+            let ofCreditor: FeedFilter = payment.authorisedBy == .creditor ? .authorisations : .notices
+            add(concerned, to: Audiences.everybody)
+            add(concerned.intersection(ofDebtor.union(.debits).union(.reservations)), for: payment.id.debtor)
+            add(concerned.intersection(ofCreditor.union(.credits)), for: payment.creditor)
+            add(concerned.intersection(.instructed), for: payment.id.instructing)
         }
-        func findAudiences(of participant: ParticipantID, _ events: FeedFilter) {
-            let events = events.intersection(concerned)
-            if !events.isEmpty { audiences.forEach(with: participant) { find(events, $0) } }
-        }
-        // `removeAll` would look up the type of the elements.
-        while !found.isEmpty { found.removeLast() }
-        find(concerned, Audiences.everybody)
-        let ofDebtor: FeedFilter = [.debits, .reservations]
-        findAudiences(
-            of: payment.id.debtor,
-            payment.authorisedBy == .debtor ? ofDebtor.union(.authorisations) : ofDebtor)
-        findAudiences(
-            of: payment.creditor,
-            payment.authorisedBy == .creditor ? [.credits, .authorisations] : [.credits, .notices])
-        findAudiences(of: payment.id.instructing, .instructed)
+        return found
     }
 
     // MARK: The newest entries during a read

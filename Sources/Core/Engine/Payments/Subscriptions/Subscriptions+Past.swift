@@ -248,39 +248,30 @@ extension Subscriptions {
         _ entry: RaftEntry, _ header: EntryHeader, from first: Int, _ outcomes: ArraySlice<UInt8>,
         of shard: ClearingShard
     ) {
-        let feeds = shard.feeds
-        let audiences = audiences
         let ledger = shard.ledger
         let bytes = entry.payload.bytes
+        var decisions: [Decision] = []
+        decisions.reserveCapacity(outcomes.count)
+        var day: (number: BusinessDay, isExpired: Bool)?
         for (slot, code) in zip(first..., outcomes) {
-            let ordinal = header.firstOrdinal + slot
             let payment = bytes.loadUnaligned(fromByteOffset: EntryHeader.recordOffset(slot), as: Instruction.self)
-            feeds.find(payment, ordinal, .reading, audiences)
-            guard !feeds.found.isEmpty else { continue }
+            if day?.number != payment.id.day { day = (payment.id.day, ledger.isExpired(payment.id.day)) }
             // Without the index of its day, nobody knows any more whether this record decided something.
-            guard !ledger.isExpired(payment.id.day), code != Self.unknownOutcome else {
-                for (feed, _) in feeds.found { miss(feed) }
-                continue
-            }
-            guard let outcome = Outcome(rawValue: code) ?? openOutcome(of: payment, at: ordinal, ledger) else {
-                continue
-            }
-            let decision = Decision(
-                outcome: outcome, status: .decided, slot: UInt16(slot), window: header.windows.open,
-                index: entry.index, shard: shard.shard, ledgerTime: header.ledgerTime)
-            notify(PaymentNotification(decision, payment), ordinal, feeds)
+            let isKnown = day?.isExpired == false && code != Self.unknownOutcome
+            let outcome = Outcome(rawValue: code) ?? openOutcome(of: payment, at: header.firstOrdinal + slot, ledger)
+            guard outcome != nil || !isKnown else { continue }
+            decisions.append(
+                Decision(
+                    outcome: outcome ?? .unsupported, status: isKnown ? .decided : .expired, slot: UInt16(slot),
+                    window: header.windows.open, index: entry.index, shard: shard.shard, ledgerTime: header.ledgerTime))
         }
+        notify(.reading, of: DecidedRecords(decisions, of: entry, firstOrdinal: header.firstOrdinal), shard.feeds)
     }
 
     /// A record without a final slot gives a notification only if its reservation still waits. Otherwise it has ended,
     /// or the record only repeated a payment, or its day was not open.
     private func openOutcome(of payment: Instruction, at ordinal: Ordinal, _ ledger: ShardLedger) -> Outcome? {
         payment.needsAuthorisation && ledger.isReserved(payment.id, at: ordinal) ? .reserved : nil
-    }
-
-    private func miss(_ feed: Feed) {
-        RareEvent.cursorExpired.happened()
-        feed.miss()
     }
 
     /// Whether the log has everything that the retained days need. Then payments that it lacks belong to days that are
@@ -294,7 +285,7 @@ extension Subscriptions {
     private func cannotRead(_ gap: Range<Ordinal>, isTooOld: Bool, of shard: ClearingShard) {
         for feed in shard.feeds.all where feed.state == .behind && gap.contains(feed.next) {
             if isTooOld {
-                miss(feed)
+                feed.miss()
                 fallBehind(feed)
                 send(feed, next: gap.upperBound)
             } else {

@@ -187,25 +187,21 @@ final class Subscriptions: NodePart {
     /// An entry was applied. Called only for shards with subscribers.
     func decided(_ entry: RaftEntry, by shard: ClearingShard) {
         shard.feeds.keep(entry)
-        let audiences = audiences
-        let first = shard.ledger.nextOrdinal.rawValue - UInt64(shard.decisions.count)
-        for (slot, decision) in shard.decisions.enumerated() where decision.isNotifiable {
-            let payment = entry.payload.bytes.loadUnaligned(
-                fromByteOffset: EntryHeader.recordOffset(slot), as: Instruction.self)
-            let ordinal = Ordinal(first + UInt64(slot))
-            let line = PaymentNotification(decision, payment)
-            shard.feeds.find(payment, ordinal, .live, audiences, concerned: line.recipients)
-            if !shard.feeds.found.isEmpty { notify(line, ordinal, shard.feeds) }
-        }
+        let first = Ordinal(shard.ledger.nextOrdinal.rawValue - UInt64(shard.decisions.count))
+        notify(.live, of: DecidedRecords(shard.decisions, of: entry, firstOrdinal: first), shard.feeds)
     }
 
-    /// Adds a line to the feeds that were found for its payment, as far as the outcome concerns them.
-    func notify(_ line: PaymentNotification, _ ordinal: Ordinal, _ feeds: ShardFeeds) {
-        let concerned = line.recipients
-        for (feed, events) in feeds.found where !events.isDisjoint(with: concerned) {
-            if feed.state == .live, !feed.hasNotifications { changed.waiting.append(feed) }
-            feed.add(line)
-            if feed.isFull { send(feed, next: ordinal.next) }
+    /// Gives each feed in this state the lines that concern it.
+    func notify(_ state: Feed.State, of records: DecidedRecords, _ feeds: ShardFeeds) {
+        feeds.forEachFeed(of: records, audiences) { feed, matches in
+            var rest = matches[...]
+            while feed.state == state, !feed.isFull {
+                let wasEmpty = !feed.hasNotifications
+                let next = feed.add(&rest, of: records)
+                if state == .live, wasEmpty, feed.hasNotifications { changed.waiting.append(feed) }
+                guard feed.isFull else { break }
+                send(feed, next: next)
+            }
         }
     }
 
@@ -297,27 +293,38 @@ extension Authority {
     }
 }
 
-extension PaymentNotification {
-    /// The participants to notify. Payer and payee book accepted payments. Rejections concern who instructed them, and
-    /// the authorising bank. The debtor is notified of every reservation and its end, but of no `queryOrVoid`: anybody
-    /// can send one with any debtor, and could flood its feed.
-    fileprivate var recipients: FeedFilter {
-        switch decision.outcome {
-        case .accepted: .results
-        case .reserved: [.authorisations, .reservations]
-        case .noted where payment.kind == .notice: [.instructed, .notices]
-        default: payment.act?.isEnd == true ? [.instructed, .authorisations, .reservations] : .instructed
-        }
-    }
-
-    /// Whether a subscription of the creditor can get this line.
-    var isShownToCreditor: Bool {
-        recipients.contains(.credits) || recipients.contains(.notices)
-            || recipients.contains(.authorisations) && payment.authorisedBy == .creditor
+extension Decision {
+    /// The participants to notify of the record with this kind code. Only a record that has given its id an outcome that
+    /// the ledger keeps is notified; `reserved` is one too. If the outcome is not known any more, it may concern all.
+    @inline(__always)
+    func recipients(ofKind kindCode: UInt8) -> FeedFilter {
+        if statusCode == SubmitStatus.expired.rawValue { return .all }
+        guard statusCode == SubmitStatus.decided.rawValue, let outcome, outcome.isKept else { return [] }
+        return outcome.recipients(ofKind: kindCode)
     }
 }
 
-extension Decision {
-    /// Whether this record has given its id an outcome that the ledger keeps. `reserved` is one too.
-    fileprivate var isNotifiable: Bool { statusCode == SubmitStatus.decided.rawValue && outcome?.isKept == true }
+extension Outcome {
+    /// Payer and payee book accepted payments. Rejections concern who instructed them, and the authorising bank. The
+    /// debtor is notified of every reservation and its end, but of no `queryOrVoid`: anybody can send one with any
+    /// debtor, and could flood its feed.
+    @inline(__always)
+    fileprivate func recipients(ofKind kindCode: UInt8) -> FeedFilter {
+        switch self {
+        case .accepted: .results
+        case .reserved: [.authorisations, .reservations]
+        case .noted where kindCode == InstructionKind.notice.rawValue: [.instructed, .notices]
+        default:
+            Act(rawValue: kindCode >> 5)?.isEnd == true ? [.instructed, .authorisations, .reservations] : .instructed
+        }
+    }
+}
+
+extension PaymentNotification {
+    /// Whether a subscription of the creditor can get this line.
+    var isShownToCreditor: Bool {
+        let recipients = decision.outcome?.recipients(ofKind: payment.kindCode) ?? []
+        return recipients.contains(.credits) || recipients.contains(.notices)
+            || recipients.contains(.authorisations) && payment.authorisedBy == .creditor
+    }
 }

@@ -37,11 +37,17 @@ extension Replicas {
             do: "if this date is wrong, set the clocks; if not: suanpan window calendar confirm --date YYYYMMDD")
     }
 
-    /// Refuses a request that needs an entry, if the group `awaitsDate`. Returns whether it did.
-    func refusesForDate(_ reply: ReplyAddress, _ group: Group) -> Bool {
-        guard group.awaitsDate(in: context) else { return false }
+    /// The refusal of a request that needs an entry, if the group `awaitsDate`.
+    func dateRefusal(of group: Group) -> Refusal? {
+        guard group.awaitsDate(in: context) else { return nil }
         let blocker = clockAheadOfLog(of: group)
-        refuse(reply, shard: group.shard, .dateNotConfirmed, message: "\(blocker.why): \(blocker.advice)")
+        return Refusal(.dateNotConfirmed, message: "\(blocker.why): \(blocker.advice)")
+    }
+
+    /// Sends the `dateRefusal`, if there is one. Returns whether it did.
+    func refusesForDate(_ reply: ReplyAddress, _ group: Group) -> Bool {
+        guard let refusal = dateRefusal(of: group) else { return false }
+        refuse(reply, shard: group.shard, refusal.code, message: refusal.message)
         return true
     }
 
