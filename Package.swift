@@ -120,7 +120,8 @@ let sources: [Target] = [
         "Faults", "Files", "SuanpanClient", "Text", "Wire", "Workspace", "ServiceLifecycle", "Subprocess",
         "SystemPackage"),
     library(
-        "Lab/Workload", imports: "CPlatform", "ClearingModel", "ClientCore", "CommandSupport", "SuanpanClient", "Text",
+        "Lab/Workload", imports: "CPlatform", "CPrefetch", "ClearingModel", "ClientCore", "CommandSupport",
+        "SuanpanClient", "Text",
         "Wire", "DequeModule", "Histogram", "NIOCore", "NIOPosix"),
     library(
         "Lab/SimulatedBanks", imports: "ClearingModel", "ClientCore", "CommandSupport", "SuanpanClient", "TestAccounts",

@@ -12,7 +12,17 @@ struct DemoTests {
         let plan = DemoPlan.usual.fitted(toTrial: reached)
         #expect(plan.midnight.load.rate == peak)
         let line = DemoFindings.machine(reached: reached, peak: plan.peak, wanted: 80_000)[0]
-        #expect(line.contains("the peak is \(peak.grouped), not 80,000") == (peak < 80_000))
+        #expect(line.contains("the peak is \(peak.grouped), not 80,000") == (reached < 80_000))
+    }
+
+    @Test(arguments: [(79_999.0, false), (80_000, true), (114_000, true), (114_300, false)])
+    func aMachineWithoutHeadroomHoldsThePeakFirst(reached: Double, holds: Bool) {
+        let hold = DemoPlan.usual.hold(afterTrial: reached)
+        #expect((hold != nil) == holds)
+        if let hold { #expect(hold.load.rate == 80_000 && hold.load.seconds == 5 && hold.steps.isEmpty) }
+        let peak = DemoPlan.usual.fitted(toTrial: reached).peak
+        let line = DemoFindings.machine(reached: reached, peak: peak, wanted: 80_000)[0]
+        #expect(line.hasSuffix("the peak, then a fault at \(peak.grouped)") == holds && line.count <= 67)
     }
 
     private func surge(decided: UInt64, accepted: Double, _ change: (inout LoadResult) -> Void = { _ in }) -> [String] {
@@ -60,7 +70,7 @@ struct DemoTests {
         var screen = screen(rates: Array(repeating: 80_000, count: seconds))
         screen.mark("kill", at: 3)
         // The most that the steps say, with the console's address and the closing line.
-        for (step, count) in zip(DemoScreen.Step.allCases, [1, 1, 3, 4, 1, 1]) {
+        for (step, count) in zip(DemoScreen.Step.allCases, [1, 2, 3, 4, 1, 1]) {
             screen.steps[step] = Array(repeating: String(repeating: "x", count: 67), count: count)
         }
         screen.notes = ["console", "closing"]

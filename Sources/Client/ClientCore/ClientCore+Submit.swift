@@ -17,6 +17,7 @@ extension ClientCore {
             return false
         }
         slab.records[Int(slot)] = instruction
+        slab.entries[Int(slot)].id = instruction.id
         offer(slot, isNewWork: instruction.isNewWork, now, &out)
         return true
     }
@@ -37,7 +38,7 @@ extension ClientCore {
                 guard let slot = begin(identity: identity, route: route, token: token, deadline: deadline, now) else {
                     break
                 }
-                slab.entries[Int(slot)].isBatch = true
+                slab.beginBatch(slot)
                 openBatch[route] = slot
                 touchedRoutes.append(Int32(route))
             }

@@ -49,6 +49,8 @@ struct Pending {
     var timerNext = Pending.none
     var bucket = Pending.none
     var token: UInt64 = 0
+    /// The id of a single record. When the reply comes, the record itself has long left the CPU cache.
+    var id = TransactionID.none
     var deadline = MonotonicTime(0)
     var due = MonotonicTime(0)
     var offeredAt = MonotonicTime(0)
@@ -70,7 +72,6 @@ struct Batch {
     mutating func clear() {
         records.removeAll(keepingCapacity: true)
         positions.removeAll(keepingCapacity: true)
-        body = []
     }
 }
 
@@ -86,6 +87,8 @@ struct PendingSlab {
     let capacity: Int
     /// The search for a free slot continues here.
     private var cursor = 0
+    /// Empty batches, for their memory. If it stayed in the slots, each slot of the circle would come to have some.
+    private var spareBatches: [Batch] = []
 
     init(capacity: Int) {
         precondition(capacity >= 1 && capacity < Int(Int32.max / 2), "pending requests")
@@ -122,10 +125,22 @@ struct PendingSlab {
         return slot
     }
 
+    /// Prepares a new request for many records.
+    mutating func beginBatch(_ slot: Int32) {
+        entries[Int(slot)].isBatch = true
+        if let spare = spareBatches.popLast() { batches[Int(slot)] = spare }
+    }
+
     mutating func release(_ slot: Int32) {
         let index = Int(slot)
         precondition(entries[index].state != .free, "a request ends once")
-        if entries[index].isBatch { batches[index].clear() }
+        if entries[index].isBatch {
+            var batch = exchange(&batches[index], with: Batch())
+            if entries[index].type == .submit {
+                batch.clear()
+                spareBatches.append(batch)
+            }
+        }
         entries[index].state = .free
         renew(slot)
         used -= 1
@@ -142,7 +157,7 @@ struct PendingSlab {
     mutating func completion(_ index: Int, _ record: Int, _ result: RecordResult) -> Completion {
         let token = entries[index].token
         guard entries[index].isBatch else {
-            return Completion(token: token, position: 0, id: records[index].id, result: result)
+            return Completion(token: token, position: 0, id: entries[index].id, result: result)
         }
         return Completion(
             token: token, position: batches[index].positions[record], id: batches[index].records[record].id,

@@ -48,6 +48,7 @@ public struct SlotMap: Hashable, Sendable {
         }
         self.pins = pins.sorted { $0.participant < $1.participant }
         pinned = ParticipantSet(self.pins.map(\.participant))
+        precondition(pinned.members.count == pins.count, "a participant is pinned once")
     }
 
     /// Builds a map from stored parts. `nil` if the number of slots, a shard, a pin or the order of the pins is wrong.

@@ -20,10 +20,12 @@ package struct BankBooks: Sendable {
         let time: WallTime
         let window: UInt32
         var bookings: [Booking]
+        /// Its memory, with what the allocator and the list need.
+        let bytes: Int
     }
 
-    /// A loss can take back at least so many bookings.
-    private static let recentBookings = 1 << 22
+    /// A loss can take back the bookings that fit into this memory: about four million at the peak.
+    private static let largestBytes = 128 << 20
 
     /// Accepted payments that a bank has approved.
     package private(set) var authorised = 0
@@ -33,7 +35,7 @@ package struct BankBooks: Sendable {
     /// The sums of each window, in the order of `known`.
     private var windows: [UInt32: [(debits: UInt128, credits: UInt128)]] = [:]
     private var recent = Deque<Entry>()
-    private var recentCount = 0
+    private var recentBytes = 0
 
     package init() {}
 
@@ -52,12 +54,12 @@ package struct BankBooks: Sendable {
             // The shards forget their old reports too.
             if windows[window] == nil { windows[window &- UInt32(Limits.keptReports)] = nil }
             add(bookings, in: window, times: 1)
-            recent.append(Entry(shard: first.shard, time: first.ledgerTime, window: window, bookings: bookings))
+            let bytes = 128 + bookings.capacity * MemoryLayout<Booking>.stride
+            recent.append(
+                Entry(shard: first.shard, time: first.ledgerTime, window: window, bookings: bookings, bytes: bytes))
+            recentBytes += bytes
         }
-        while let oldest = recent.first?.bookings.count, recentCount - oldest >= Self.recentBookings {
-            recent.removeFirst()
-            recentCount -= oldest
-        }
+        while recentBytes > Self.largestBytes { recentBytes -= recent.removeFirst().bytes }
     }
 
     /// Also notes the refunds among the lines.
@@ -105,7 +107,6 @@ package struct BankBooks: Sendable {
             if booking.isAuthorised { authorised += times }
         }
         windows[window] = sums
-        recentCount += times * bookings.count
     }
 
     private func booked(in window: UInt32) -> [ParticipantID: SettlementRow] {

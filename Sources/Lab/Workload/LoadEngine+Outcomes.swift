@@ -80,21 +80,31 @@ extension LoadEngine {
             end(.failure(Failure(.experiment, "the load cannot subscribe to the outcomes of its payments: \(reason)")))
         case .received(let part):
             if !silentFeeds.isEmpty { silentFeeds.remove(feed(of: identity, part.shard)) }
-            // A line with the act `payment` repeats the reply: there was no authorisation, or the payment was rejected.
-            for line in part.lines where line.payment.act != .payment {
-                if line.payment.act == .accept || line.payment.act == .reject { bankResponses += 1 }
-                // The planter repeats its own payments.
-                let isPlanted = planter?.awaits(line.payment.id) == true
-                var isOwn = false
-                while let payment = openPayments.end(line.payment.id) {
-                    ended(line.payment.id, .decided(line.decision), part.shard, payment, elapsed)
-                    isOwn = true
-                }
-                guard isOwn, !isPlanted, let outcome = line.decision.outcome else { continue }
-                if outcome == .accepted { generator.accepted(line.payment, identity: identity) }
-                payers?.ended(line.payment, outcome, identity: identity, at: elapsed)
-            }
+            receive(part, identity: identity, elapsed)
         }
+    }
+
+    private func receive(_ part: NotificationBatch, identity: Int, _ elapsed: UInt64) {
+        var responses = 0
+        openPayments.prefetch(part.lines)
+        // A line with the act `payment` repeats the reply: there was no authorisation, or the payment was rejected.
+        for at in part.lines.indices where part.lines[at].payment.act != .payment {
+            let id = part.lines[at].payment.id
+            let act = part.lines[at].payment.act
+            let decision = part.lines[at].decision
+            if act == .accept || act == .reject { responses += 1 }
+            // The planter repeats its own payments.
+            let isPlanted = configuration.plants && planter?.awaits(id) == true
+            var isOwn = false
+            while let payment = openPayments.end(id) {
+                ended(id, .decided(decision), part.shard, payment, elapsed)
+                isOwn = true
+            }
+            guard isOwn, !isPlanted, let outcome = decision.outcome else { continue }
+            if outcome == .accepted { generator.accepted(part.lines[at].payment, identity: identity) }
+            payers?.ended(part.lines[at].payment, outcome, identity: identity, at: elapsed)
+        }
+        bankResponses += responses
     }
 
     /// Ends the payments whose outcome has not come in time.
@@ -114,7 +124,7 @@ extension LoadEngine {
     ) {
         outstanding -= 1
         statistics.ended(id, payment, result, shard: Int(shard.rawValue), elapsed: elapsed)
-        planter?.ended(id, result.finalOutcome)
+        if configuration.plants { planter?.ended(id, result.finalOutcome) }
         if let kept {
             kept.append(id, result)
         } else if let journal {

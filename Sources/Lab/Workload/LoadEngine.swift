@@ -300,18 +300,15 @@ final class LoadEngine: ClientDriverOwner {
             statistics.counts.notSent += 1
             return statistics.service.notSent(to: shard, intended: intended, at: elapsed)
         }
-        let isMeasured = statistics.measures(intended)
-        if isMeasured { statistics.counts.sent += 1 }
         outstanding += 1
-        if banksAuthorise {
-            let bank = payment.authoriser
-            if bank != nil, isMeasured { statistics.counts.withAuthorisation += 1 }
-            let isBankTouched = openPayments.add(
+        let bank = banksAuthorise ? payment.authoriser : nil
+        let isBankTouched =
+            banksAuthorise
+            && openPayments.add(
                 payment.id, intended: intended, sent: elapsed, authoriser: bank,
                 isBankTouched: statistics.service.excuses.touches(bank))
-            if isBankTouched { return }
-        }
-        statistics.service.outages.offered(to: shard, at: elapsed)
+        let open = OpenPayment(intended: intended, isBankTouched: isBankTouched)
+        statistics.sent(open, needsAuthorisation: bank != nil, shard: shard, elapsed: elapsed)
     }
 
     private func query(_ id: TransactionID, identity: Int, _ now: MonotonicTime) {

@@ -1,4 +1,6 @@
+import CSuanpanPrefetch
 import SuanpanClearingModel
+import SuanpanWire
 
 /// What a load knows about a payment until it ends.
 package struct OpenPayment: Hashable, Sendable {
@@ -81,6 +83,13 @@ package struct OpenPayments: Sendable {
         var larger = [Slot](repeating: Slot(), count: size)
         for sequence in sequences { larger[Int(truncatingIfNeeded: sequence) & (size - 1)] = ring[index(of: sequence)] }
         ring = larger
+    }
+
+    /// Brings the slots of these payments into the CPU cache. They were last used when the payments were sent.
+    func prefetch(_ lines: [PaymentNotification]) {
+        ring.withUnsafeBufferPointer { slots in
+            for line in lines { suanpan_prefetch(slots.baseAddress! + index(of: line.payment.id.sequence)) }
+        }
     }
 
     /// Ends a payment. Returns `nil` if it was not open.

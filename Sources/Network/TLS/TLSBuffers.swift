@@ -56,12 +56,10 @@ struct ReusedBuffer {
     mutating func take() -> ByteBuffer {
         var taken = ByteBuffer()
         swap(&taken, &memory)
+        taken.clear(minimumCapacity: 0)
         return taken
     }
 
     /// Takes a buffer back that was written to a channel. Its memory is reused if the channel no longer needs it.
-    mutating func putBack(_ buffer: consuming ByteBuffer) {
-        memory = buffer
-        memory.clear(minimumCapacity: 0)
-    }
+    mutating func putBack(_ buffer: consuming ByteBuffer) { memory = buffer }
 }

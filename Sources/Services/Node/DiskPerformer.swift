@@ -168,7 +168,7 @@ struct DiskPerformer: ~Copyable {
         let copy = openat(directory.descriptor, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC)
         guard copy >= 0, let stream = fdopendir(copy) else { throw directory.error(errno, "cannot list") }
         defer { closedir(stream) }
-        var found: [FileEntry] = []
+        var found: [(text: String, entry: FileEntry)] = []
         while true {
             errno = 0
             guard let entry = readdir(stream) else {
@@ -182,9 +182,9 @@ struct DiskPerformer: ~Copyable {
             guard let name = FileName(text) else { continue }
             var state = stat()
             try check(fstatat(directory.descriptor, text, &state, 0) == 0 ? 0 : errno, "cannot stat", name)
-            found.append(FileEntry(name: name, size: UInt64(state.st_size)))
+            found.append((text, FileEntry(name: name, size: UInt64(state.st_size))))
         }
-        return found.sorted { $0.name.description < $1.name.description }
+        return found.sorted { $0.text < $1.text }.map(\.entry)
     }
 
     private func check(_ code: Int32, _ what: String, _ name: FileName? = nil) throws(DiskError) {

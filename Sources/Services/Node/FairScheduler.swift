@@ -159,10 +159,12 @@ extension FairScheduler {
 }
 
 /// The longest loop iteration in the last minute or two, in CPU time of its thread. An iteration is everything that the
-/// loop does between two calls of `endIteration`.
+/// loop does between two calls of `endIteration`. To read the CPU time takes a system call, so an iteration that ends
+/// within a millisecond of the last reading counts together with the next one.
 struct LongestIteration {
     private static let window = MonotonicTime.Span.seconds(60)
     private var cpu: UInt64 = 0
+    private var readAt = MonotonicTime(0)
     private var current = MonotonicTime.Span.zero
     private var previous = MonotonicTime.Span.zero
     private var windowEnd = MonotonicTime(0)
@@ -170,6 +172,8 @@ struct LongestIteration {
     var span: MonotonicTime.Span { max(current, previous) }
 
     mutating func ended(now: MonotonicTime) {
+        guard now - readAt >= .milliseconds(1) else { return }
+        readAt = now
         if now >= windowEnd {
             previous = current
             current = .zero

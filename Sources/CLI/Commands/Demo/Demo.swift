@@ -25,7 +25,8 @@ struct Demo: Sendable {
             .cluster, ["\(cities); \(status.shards.count) shards; \(Testbed.participants.grouped) participants"])
     }
 
-    /// Returns the plan with a peak that this machine can take.
+    /// Returns the plan with a peak at which this machine can lose a city. If that is lower than a peak that the
+    /// machine carries, this holds the peak first.
     func measureMachine(for plan: DemoPlan) async throws -> DemoPlan {
         display.begin(.machine, "measuring how many payments it can take")
         var experiment = Experiment(plan.trial, on: testbed)
@@ -33,13 +34,23 @@ struct Demo: Sendable {
         experiment.configure = { $0.maximumPending = plan.peak / 3 }
         let reached = try await run(experiment).load.servedPerSecond
         let fitted = plan.fitted(toTrial: reached)
-        display.update { $0.expect(fitted) }
-        display.end(.machine, DemoFindings.machine(reached: reached, peak: fitted.peak, wanted: plan.peak))
+        var findings = DemoFindings.machine(reached: reached, peak: fitted.peak, wanted: plan.peak)
+        if let scenario = plan.hold(afterTrial: reached) {
+            display.update { $0.expect(plan, after: DemoPlan.holdSeconds) }
+            display.begin(.machine, "holding \(plan.peak.grouped) TPS; a fault needs more headroom")
+            var hold = Experiment(scenario, on: testbed)
+            hold.progress = show
+            findings += DemoFindings.surge(try await run(hold).load, peak: plan.peak).prefix(1)
+        } else {
+            display.update { $0.expect(fitted) }
+        }
+        display.end(.machine, findings)
         return fitted
     }
 
     func surge(_ plan: DemoPlan) async throws {
         display.begin(.midnight, "offering \(plan.peak.grouped) TPS, with authorisations, rejections and refunds")
+        display.update { $0.beginLoad() }
         var experiment = Experiment(plan.midnight, on: testbed)
         experiment.progress = show
         // A busy machine may never return to its earlier latency, so the demo waits only for the node.
@@ -49,7 +60,7 @@ struct Demo: Sendable {
         display.end(.failover, DemoFindings.failover(run))
     }
 
-    /// Stops the cluster, and compares its logs with the journal of both loads.
+    /// Stops the cluster, and compares its logs with the journal of all loads.
     func audit() async throws {
         display.begin(.audit, "replaying the logs of all replicas with an independent model")
         let killed = try await testbed.stop()

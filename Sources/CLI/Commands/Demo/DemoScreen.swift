@@ -20,13 +20,18 @@ package struct DemoScreen: Sendable {
     /// The top of the chart in TPS, and its length in seconds.
     private var peak = 1
     private var length = 1
+    private var loadBegin = 0
 
     package init(title: String) { self.title = title }
 
-    package mutating func expect(_ plan: DemoPlan) {
+    /// - Parameter held: the seconds in the chart before those of the plan.
+    package mutating func expect(_ plan: DemoPlan, after held: Int = 0) {
         peak = plan.peak
-        length = Int(plan.seconds) + 1
+        length = held + Int(plan.seconds) + 1
     }
+
+    /// From now on, marks count their seconds from the present end of the chart.
+    package mutating func beginLoad() { loadBegin = seconds.count }
 
     mutating func see(_ status: ClusterStatus) {
         nodes = status.nodes.map { node in
@@ -36,7 +41,7 @@ package struct DemoScreen: Sendable {
     }
 
     /// Names a second below the chart.
-    package mutating func mark(_ text: String, at second: Int) { marks.append((second, text)) }
+    package mutating func mark(_ text: String, at second: Int) { marks.append((loadBegin + second, text)) }
 
     mutating func markPowerCut(of node: NodeID, at second: Int) {
         mark("power cut", at: second)

@@ -38,7 +38,7 @@ extension Payments {
         }
     }
 
-    /// Returns `false` and admits nothing if one of the requests may be refused, wait for the disk, or need a new entry.
+    /// Returns `false` and admits nothing if a request may be refused, wait for the disk, or need a new entry.
     private func admitTogether(_ singles: Submit, _ requests: [UInt64], _ connection: Connection) -> Bool {
         let bytes = singles.count * Submit.singleFrameBytes
         guard let leader = leader(of: singles.shard),

@@ -23,14 +23,16 @@ extension Replicas {
     private static let itemsPerTick = 16_384
     private static let itemsPerRecord = 8
 
-    /// Lets a shard's sorted runs follow its ledger. Call it in every tick, and after the ledger has changed.
+    /// Lets a shard's sorted runs follow its ledger. Call it in every tick, and when the ledger has other memtables.
     func updateRuns(of shard: ClearingShard) {
         guard !shard.group.lacksState else { return }
         let group = shard.group
         let ledger = shard.ledger
-        let logged = (shard.logged.next, ledger.memtables[ledger.memtables.count - 1].from, group.applied)
-        // The second condition copies the replica, which an idle shard must not pay for.
-        if logged != shard.logged, group.raft.durableIndex >= shard.logged.nextAt { shard.logged = logged }
+        let newest = ledger.memtables[ledger.memtables.count - 1].from
+        // The last condition copies the replica, which is too dear for every call.
+        if shard.logged.end != newest || shard.logged.next != newest, group.raft.durableIndex >= shard.logged.nextAt {
+            shard.logged = (shard.logged.next, newest, group.applied)
+        }
         runs.update(ledger, logged: shard.logged.end, now: now)
         shard.areRunsBehind = shard.runBacklog >= Limits.runBacklog
         shard.areMemtablesBehind =

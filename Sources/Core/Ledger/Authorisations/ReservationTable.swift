@@ -30,8 +30,8 @@ struct Reservation {
 ///
 ///     ordinal ──► bucket ──► row ──► next row of the bucket ──► …
 ///
-/// Banks respond roughly in the order of the requests. So consecutive ordinals get consecutive buckets, and the rows are
-/// used in a circle that is a quarter longer than needed. The processor then reads both arrays ahead by itself.
+/// Banks respond roughly in the order of the requests. So consecutive ordinals get consecutive buckets, and the rows
+/// are used in a circle that is a quarter longer than needed. The processor then reads both arrays ahead by itself.
 ///
 /// There is room for all rows from the start, so no payment ever waits until a table is copied. The system gives memory
 /// only to the rows and buckets that were used.

@@ -3,7 +3,7 @@ import SuanpanClearingModel
 
 /// Buffers of the apply loop. They are allocated once and used for all entries.
 final class RecordScratch {
-    /// Number of records whose index lines are read together, before the records are decided.
+    /// Number of records whose index lines and rows are prefetched together, before the records are decided.
     static let blockSize = 64
 
     let keys = UnsafeMutablePointer<IndexKey>.allocate(capacity: blockSize)
@@ -177,16 +177,21 @@ extension ShardLedger {
             suanpan_prefetch(reader.entry(keys[position].fingerprint))
             context.ids.prefetch(UInt64(id.debtor.rawValue))
         }
-        for position in 0..<range.count { reader.prefetch(keys[position].fingerprint) }
         for (position, slot) in range.enumerated() {
             let record = RecordView(slot, of: records)
+            reader.prefetch(keys[position].fingerprint)
             guard record.authorisedBy != .nobody else { continue }
             let debtor = context.ids.find(UInt64(record.id.debtor.rawValue))
+            let instructing = context.ids.find(UInt64(record.id.instructing.rawValue))
             suanpan_prefetch(context.accounts + debtor)
             suanpan_prefetch(context.parties.rows + debtor)
-            guard record.act == .accept, let found = reader.probe(keys[position]) else { continue }
-            suanpan_prefetch(context.positions + debtor)
-            reservations.prefetch(found.pointee.ordinal)
+            context.parties.reservedSums.prefetch(holder: instructing, debtor: debtor)
+            if record.act == .accept { suanpan_prefetch(context.positions + debtor) }
+        }
+        for position in 0..<range.count { reader.prefetchOverflow(keys[position].fingerprint) }
+        guard reservations.count > 0 else { return }
+        for (position, slot) in range.enumerated() where RecordView(slot, of: records).act == .accept {
+            if let found = reader.probe(keys[position]) { reservations.prefetch(found.pointee.ordinal) }
         }
     }
 

@@ -1,3 +1,4 @@
+import CSuanpanPrefetch
 import SuanpanClearingModel
 import SuanpanWire
 
@@ -103,11 +104,16 @@ final class CapUsage {
 
         var rows: [Row] { UnsafeBufferPointer(start: cells, count: size).filter { !$0.isFree } }
 
+        @inline(__always)
+        func home(_ holder: UInt32, _ debtor: UInt32) -> Int {
+            let hash = (UInt64(holder) << 32 | UInt64(debtor)) &* factor
+            return Int(truncatingIfNeeded: ShardLedger.mixed(hash, hash >> 32)) & (size &- 1)
+        }
+
         /// The cell of a sum, or the free cell where it belongs.
         @inline(__always)
         func cell(_ holder: UInt32, _ debtor: UInt32) -> UnsafeMutablePointer<Row> {
-            let hash = (UInt64(holder) << 32 | UInt64(debtor)) &* factor
-            var at = Int(truncatingIfNeeded: ShardLedger.mixed(hash, hash >> 32)) & (size &- 1)
+            var at = home(holder, debtor)
             while cells[at].holder != holder || cells[at].debtor != debtor, !cells[at].isFree {
                 at = (at &+ 1) & (size &- 1)
             }
@@ -132,6 +138,13 @@ final class CapUsage {
 
         func used(holder: Int, debtor: Int) -> UInt64 {
             table.pointee.cell(UInt32(holder), UInt32(debtor)).pointee.used
+        }
+
+        /// Brings a sum into the CPU cache. The slots may be −1.
+        @inline(__always)
+        func prefetch(holder: Int, debtor: Int) {
+            let home = table.pointee.home(UInt32(truncatingIfNeeded: holder), UInt32(truncatingIfNeeded: debtor))
+            suanpan_prefetch(table.pointee.cells + home)
         }
 
         /// Takes back what was added before.

@@ -62,6 +62,14 @@ package final class IndexPartition {
             suanpan_prefetch(page + (line(fingerprint) &+ slotsPerLine) & 255)
         }
 
+        /// Call it a while after `prefetch`. If the second of those lines is full, the search is likely to be long.
+        @inline(__always)
+        func prefetchOverflow(_ fingerprint: UInt64) {
+            let first = line(fingerprint)
+            guard let page = page(fingerprint), page[(first &+ 2 * slotsPerLine &- 1) & 255].word != 0 else { return }
+            for later in 2..<6 { suanpan_prefetch(page + (first &+ later &* slotsPerLine) & 255) }
+        }
+
         /// The slot that has this key, or the free slot where it belongs. `nil` if `makeRoom` must create one.
         @inline(__always)
         func probe(_ key: IndexKey) -> UnsafeMutablePointer<IndexSlot>? {

@@ -185,7 +185,9 @@ extension NodeLog {
             }
             guard let ref = found, extent.contains(ref.index) else { continue }
             let address = LogAddress(segment: extent.segment, offset: Int(ref.offset))
-            if let payload = checked.find(address) { return take(ordinals, of: ref.index, payload, for: read, &events) }
+            if let payload = checked.find(address, of: read.shard) {
+                return take(ordinals, of: ref.index, payload, for: read, &events)
+            }
             let offset = EntryHeader.recordOffset(Int(ordinal.rawValue - ref.firstOrdinal))
             guard offset + Instruction.size <= ref.length else { break }
             guard reads.wait(read, for: address) else { return }

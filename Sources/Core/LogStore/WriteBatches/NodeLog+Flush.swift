@@ -88,6 +88,9 @@ extension NodeLog {
                 header.payloadLength = UInt32(payload.count)
                 header.payloadOffset = UInt32(offset)
                 header.payloadChecksum = payload.checksum
+                if header.kind == .entry, header.recordCount > 0 {
+                    checked.wrote(payload, of: header.shard, to: LogAddress(segment: address.segment, offset: offset))
+                }
                 offset += payload.count
             }
             header.encode(into: &block)

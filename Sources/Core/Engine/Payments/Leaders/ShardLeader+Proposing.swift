@@ -30,6 +30,7 @@ extension ShardLeader {
     /// Proposes the closed entries, and then the open entry if it is due. Called at the end of every loop iteration.
     func proposeIfDue(endsRound: Bool) {
         if endsRound, !awaitsPayments() { isOpenEntryDue = true }
+        guard isOpenEntryDue || !closed.isEmpty else { return }
         // The limit for unsynced bytes applies to all shards of the node together.
         guard isReady, replicas.unsyncedBytes < Limits.maximumUnsyncedBytes else { return }
         while !closed.isEmpty {

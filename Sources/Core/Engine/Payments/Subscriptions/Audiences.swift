@@ -14,7 +14,7 @@ struct Audiences {
     /// A participant, and the first link of its list of audiences. Participant 0 = the cell is free.
     private struct Cell {
         var participant: UInt32 = 0
-        var first: Int32 = -1
+        var first = Link(audience: -1, next: -1)
     }
 
     private struct Link {
@@ -52,9 +52,11 @@ struct Audiences {
         if cells[at].participant == 0 {
             cells[at].participant = participant
             participants += 1
+        } else {
+            links.append(cells[at].first)
+            cells[at].first.next = Int32(links.count - 1)
         }
-        links.append(Link(audience: Int32(audience), next: cells[at].first))
-        cells[at].first = Int32(links.count - 1)
+        cells[at].first.audience = Int32(audience)
     }
 
     private mutating func grow() {
@@ -66,10 +68,11 @@ struct Audiences {
     /// Calls `body` with the number of each audience that has this participant.
     @inline(__always)
     func forEach(with participant: ParticipantID, _ body: (Int) -> Void) {
-        var link = Int(cells[position(of: participant.rawValue)].first)
-        while link >= 0 {
-            body(Int(links[link].audience))
-            link = Int(links[link].next)
+        var link = cells[position(of: participant.rawValue)].first
+        while link.audience >= 0 {
+            body(Int(link.audience))
+            if link.next < 0 { break }
+            link = links[Int(link.next)]
         }
     }
 

@@ -59,33 +59,30 @@ final class Feed {
 
     /// Adds the lines that this feed wants, until its frame is full. The matches that are left stay in `matches`.
     ///
-    /// - Returns: the ordinal after the last line.
+    /// - Returns: if the frame is full, the ordinal after its last line.
     func add(_ matches: inout ArraySlice<ShardFeeds.Match>, of records: DecidedRecords) -> Ordinal {
-        var next = next
-        let wanted = matches.count { !$0.events.isDisjoint(with: filter) }
-        guard wanted > 0 else { return next }
-        let room = min(wanted, FeedFrame.maximumLines - lineCount) * PaymentNotification.size
-        var taken = 0
-        lines.append(atMost: room) { memory in
+        // First find how far the frame reaches, so that it gets no more memory than its lines need.
+        let cursor = next
+        let unsent = matches.drop { records.ordinal(of: $0) < cursor }
+        let room = FeedFrame.maximumLines - lineCount
+        var count = 0
+        let taken = unsent.prefix { match in
+            guard count < room else { return false }
+            guard !match.events.isDisjoint(with: filter) else { return true }
+            if match.isExpired { miss() } else { count += 1 }
+            return true
+        }
+        matches = unsent.dropFirst(taken.count)
+        guard count > 0, let last = taken.last else { return cursor }
+        lines.append(atMost: count * PaymentNotification.size) { memory in
             var written = 0
-            for match in matches {
-                if written == room { break }
-                taken += 1
-                let decision = records.decisions[Int(match.position)]
-                let ordinal = records.firstOrdinal + Int(decision.slot)
-                guard ordinal >= next, !match.events.isDisjoint(with: filter) else { continue }
-                next = ordinal.next
-                if decision.statusCode == SubmitStatus.expired.rawValue {
-                    miss()
-                } else {
-                    records.writeLine(of: decision, to: memory.baseAddress! + written)
-                    written += PaymentNotification.size
-                }
+            for match in taken where !match.isExpired && !match.events.isDisjoint(with: filter) {
+                records.writeLine(of: match, to: memory.baseAddress! + written)
+                written += PaymentNotification.size
             }
             return written
         }
-        matches = matches.dropFirst(taken)
-        return next
+        return records.ordinal(of: last).next
     }
 
     /// The payment that comes next may be missing, because its day is no longer retained.
@@ -146,9 +143,12 @@ struct DecidedRecords {
     @inline(__always)
     func record(of decision: Decision) -> Instruction { address(of: decision).loadUnaligned(as: Instruction.self) }
 
+    func ordinal(of match: ShardFeeds.Match) -> Ordinal { firstOrdinal + Int(decisions[Int(match.position)].slot) }
+
     /// Writes the bytes of a `PaymentNotification`.
     @inline(__always)
-    func writeLine(of decision: Decision, to line: UnsafeMutableRawPointer) {
+    func writeLine(of match: ShardFeeds.Match, to line: UnsafeMutableRawPointer) {
+        let decision = decisions[Int(match.position)]
         line.storeBytes(of: decision, as: Decision.self)
         (line + Decision.size).copyMemory(from: address(of: decision), byteCount: Instruction.size)
     }
@@ -162,6 +162,8 @@ final class ShardFeeds {
         let position: UInt16
         /// What the record is for the audience.
         var events: FeedFilter
+        /// Whether nobody knows any more what the record has decided.
+        let isExpired: Bool
     }
 
     /// Three full entries. With fewer, feeds would stay behind as long as clients send full entries.
@@ -215,7 +217,9 @@ final class ShardFeeds {
     ///
     /// The records are sorted by audience first. So a feed is touched once for an entry, and not once for a payment.
     func forEachFeed(of records: DecidedRecords, _ audiences: Audiences, _ body: (Feed, [Match]) -> Void) {
-        for audience in Self.match(records, audiences, filters, into: &matches) {
+        var found: [Int] = []
+        Self.match(records, audiences, filters, into: &matches, found: &found)
+        for audience in found {
             for feed in byAudience[audience] { body(feed, matches[audience]) }
             // A quiet audience must not keep the memory of a busy moment.
             let isSmall = matches[audience].capacity <= 1_024
@@ -223,11 +227,11 @@ final class ShardFeeds {
         }
     }
 
-    /// Returns the audiences that have matches. It is static, so that access to the arrays is checked only once.
+    /// `found` gets the audiences that have matches. It is static, so that access to the arrays is checked only once.
     private static func match(
-        _ records: DecidedRecords, _ audiences: Audiences, _ filters: [FeedFilter], into matches: inout [[Match]]
-    ) -> [Int] {
-        var found: [Int] = []
+        _ records: DecidedRecords, _ audiences: Audiences, _ filters: [FeedFilter], into matches: inout [[Match]],
+        found: inout [Int]
+    ) {
         for (position, decision) in records.decisions.enumerated() {
             @inline(__always)
             func add(_ events: FeedFilter, to audience: Int) {
@@ -237,7 +241,8 @@ final class ShardFeeds {
                 if last >= 0, matches[audience][last].position == position {
                     matches[audience][last].events.formUnion(events)
                 } else {
-                    matches[audience].append(Match(position: UInt16(position), events: events))
+                    let isExpired = decision.statusCode == SubmitStatus.expired.rawValue
+                    matches[audience].append(Match(position: UInt16(position), events: events, isExpired: isExpired))
                 }
             }
             @inline(__always)
@@ -254,7 +259,6 @@ final class ShardFeeds {
             add(concerned.intersection(ofCreditor.union(.credits)), for: payment.creditor)
             add(concerned.intersection(.instructed), for: payment.id.instructing)
         }
-        return found
     }
 
     // MARK: The newest entries during a read

@@ -294,8 +294,8 @@ extension Authority {
 }
 
 extension Decision {
-    /// The participants to notify of the record with this kind code. Only a record that has given its id an outcome that
-    /// the ledger keeps is notified; `reserved` is one too. If the outcome is not known any more, it may concern all.
+    /// The participants to notify of the record with this kind code. Only a record that has given its id an outcome
+    /// that the ledger keeps is notified; `reserved` is one too. An outcome that is no longer known may concern all.
     @inline(__always)
     func recipients(ofKind kindCode: UInt8) -> FeedFilter {
         if statusCode == SubmitStatus.expired.rawValue { return .all }
