@@ -6,18 +6,18 @@ public struct FeedFilter: OptionSet, Hashable, Sendable {
     @inlinable public init(rawValue: UInt8) { self.rawValue = rawValue }
 
     /// Accepted payments that debit the participant.
-    public static let debits = FeedFilter(rawValue: 1)
+    @inlinable public static var debits: FeedFilter { FeedFilter(rawValue: 1) }
     /// Accepted payments that credit the participant.
-    public static let credits = FeedFilter(rawValue: 2)
+    @inlinable public static var credits: FeedFilter { FeedFilter(rawValue: 2) }
     /// Everything that the participant has instructed, rejections too.
-    public static let instructed = FeedFilter(rawValue: 4)
+    @inlinable public static var instructed: FeedFilter { FeedFilter(rawValue: 4) }
     /// Authorisation requests to the participant, and how they ended if they were not accepted.
-    public static let authorisations = FeedFilter(rawValue: 8)
+    @inlinable public static var authorisations: FeedFilter { FeedFilter(rawValue: 8) }
     /// Every reservation of the participant's funds, whoever authorises it, and how it ended if it was not accepted. As
     /// with authorisations, an end by the sender's `queryOrVoid` is not notified.
-    public static let reservations = FeedFilter(rawValue: 16)
+    @inlinable public static var reservations: FeedFilter { FeedFilter(rawValue: 16) }
     /// Notices to the participant.
-    public static let notices = FeedFilter(rawValue: 32)
+    @inlinable public static var notices: FeedFilter { FeedFilter(rawValue: 32) }
     /// The outcomes of payments.
     public static let results: FeedFilter = [.debits, .credits, .instructed]
     public static let all: FeedFilter = [.results, .authorisations, .reservations, .notices]

@@ -17,8 +17,10 @@ package struct BankBehaviour: Hashable, Sendable {
     }
 
     /// Half of the responses take at most `medianMilliseconds`, and 99% at most `tailMilliseconds`. 0 = at once.
-    package var medianMilliseconds = 0.0
-    package var tailMilliseconds = 0.0
+    package var medianMilliseconds = 0.0 { didSet { setSpread() } }
+    package var tailMilliseconds = 0.0 { didSet { setSpread() } }
+    /// The standard deviation of the delays' logarithms.
+    private var spread = 0.0
     /// All other responses are approvals.
     package var declines: [Decline] = []
     /// Whether `declines` spares the payments that no load has made.
@@ -95,12 +97,16 @@ package struct BankBehaviour: Hashable, Sendable {
         return nil
     }
 
+    private mutating func setSpread() {
+        let isSpread = medianMilliseconds > 0 && tailMilliseconds > medianMilliseconds
+        // 99% of a normal distribution are below 2.326.
+        spread = isSpread ? log(tailMilliseconds / medianMilliseconds) / 2.326 : 0
+    }
+
     /// The delays have a log-normal distribution. No payment waits longer than ten minutes, so no response does either.
     private func delay(_ random: inout SeededRandom) -> UInt64 {
         var delay = medianMilliseconds
-        if delay > 0, tailMilliseconds > delay {
-            // 99% of a normal distribution are below 2.326.
-            let spread = log(tailMilliseconds / medianMilliseconds) / 2.326
+        if spread > 0 {
             var normal = NormalSource()
             delay *= exp(spread * normal.draw(&random))
         }

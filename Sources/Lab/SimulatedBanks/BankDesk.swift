@@ -120,7 +120,7 @@ struct BankDesk {
                 case .decided(let decision):
                     let isApproval = outbox.isApproval(batch, position)
                     result.ended(decision.outcomeCode, isApproval: isApproval)
-                    if isApproval, outbox.responses(of: batch)[position].kind == .sign {
+                    if isApproval, outbox.isOfSigning(batch, position) {
                         let number = outbox.responses(of: batch)[position].agreement
                         try agreements.conclude(number, isSigned: decision.outcome == .accepted)
                     }

@@ -26,6 +26,8 @@ final class BankEngine: ClientDriverOwner {
     /// The unconfirmed subscriptions, numbered by certificate and shard.
     private var pending: Set<Int>
     private let start = Clocks.monotonic()
+    /// In milliseconds from the start.
+    private var tickedAt: UInt64 = 0
     /// The last report: its number, and the figures at that time.
     private var second = 0
     private var reported = BankResult()
@@ -103,7 +105,11 @@ final class BankEngine: ClientDriverOwner {
 
     // MARK: - Loop iterations
 
-    var tickInterval: MonotonicTime.Span? { desk.hasDelayedResponses ? .milliseconds(1) : nil }
+    /// The next tick comes when the next bucket of delayed responses is due.
+    var tickInterval: MonotonicTime.Span? {
+        let bucket = BankQueue.bucketMilliseconds
+        return desk.hasDelayedResponses ? .milliseconds(bucket - tickedAt % bucket) : nil
+    }
 
     func driverWillSend(_ driver: ClientDriver, now: MonotonicTime, isTick: Bool) {
         guard phase != .ended else { return }
@@ -119,6 +125,7 @@ final class BankEngine: ClientDriverOwner {
 
     /// Reports once a second, and ends the banks when it is time.
     private func poll(_ now: MonotonicTime) {
+        tickedAt = milliseconds(now)
         let elapsed = Double((now - start).nanoseconds) / 1e9
         if elapsed >= Double(second + 1) {
             report()

@@ -5,9 +5,18 @@ import SuanpanClearingModel
 struct BankOutbox {
     private struct Batch {
         var responses: [Instruction] = []
+        /// The act and kind of each response. When its result comes, the response has left the CPU cache.
+        var kindCodes: [UInt8] = []
         var lane = 0
         /// The number of responses without a result.
         var left = 0
+
+        @inline(__always)
+        mutating func add(_ response: Instruction) {
+            responses.append(response)
+            kindCodes.append(response.kindCode)
+            left += 1
+        }
     }
 
     private var batches: [Batch] = []
@@ -25,8 +34,7 @@ struct BankOutbox {
     mutating func add(_ response: Instruction, lane: Int) {
         if open[lane] < 0 { begin(lane) }
         let batch = open[lane]
-        batches[batch].responses.append(response)
-        batches[batch].left += 1
+        batches[batch].add(response)
         count += 1
     }
 
@@ -46,7 +54,12 @@ struct BankOutbox {
 
     func responses(of batch: Int) -> [Instruction] { batches[batch].responses }
     func lane(of batch: Int) -> Int { batches[batch].lane }
-    func isApproval(_ batch: Int, _ position: Int) -> Bool { batches[batch].responses[position].act == .accept }
+    func isApproval(_ batch: Int, _ position: Int) -> Bool {
+        batches[batch].kindCodes[position] >> 5 == Act.accept.rawValue
+    }
+    func isOfSigning(_ batch: Int, _ position: Int) -> Bool {
+        batches[batch].kindCodes[position] & 31 == InstructionKind.sign.rawValue
+    }
 
     /// Marks `number` responses of a batch as finished: they have a result, or will never get one.
     @inline(__always)
@@ -55,6 +68,7 @@ struct BankOutbox {
         count -= number
         guard batches[batch].left == 0 else { return }
         batches[batch].responses.removeAll(keepingCapacity: true)
+        batches[batch].kindCodes.removeAll(keepingCapacity: true)
         free.append(batch)
     }
 }

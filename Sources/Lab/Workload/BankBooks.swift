@@ -68,16 +68,16 @@ package struct BankBooks: Sendable {
     ) -> [Booking] {
         var bookings: [Booking] = []
         bookings.reserveCapacity(lines.count + lines.count / 4)
-        for line in lines where line.payment.kind?.isPayment == true && line.payment.amount > 0 {
+        for line in lines where line.decision.outcomeCode == Outcome.accepted.rawValue {
             let amount = line.payment.amount
-            let role = line.role(of: participants)
-            if role.contains(.debits) {
+            guard let kind = line.payment.kind, kind.isPayment, amount > 0 else { continue }
+            if participants.contains(line.payment.id.debtor) {
                 let account = Int32(known.insert(line.payment.id.debtor))
                 let isAuthorised = line.payment.act == .accept
                 bookings.append(Booking(amount: amount, account: account, isDebit: true, isAuthorised: isAuthorised))
-                if line.payment.kind == .refund { refunds.append(line) }
+                if kind == .refund { refunds.append(line) }
             }
-            if role.contains(.credits) {
+            if participants.contains(line.payment.creditor) {
                 let account = Int32(known.insert(line.payment.creditor))
                 bookings.append(Booking(amount: amount, account: account, isDebit: false, isAuthorised: false))
             }

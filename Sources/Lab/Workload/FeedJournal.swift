@@ -1,5 +1,7 @@
+import Glibc
 import SuanpanClearingModel
 import SuanpanClientCore
+import SuanpanCommandSupport
 import SuanpanWire
 import Synchronization
 
@@ -7,15 +9,44 @@ import Synchronization
 ///
 /// A line `{"lostAfter":TIME,"shard":3,"subscriber":1}` takes back the earlier lines of this subscriber and shard that
 /// have a later ledger time.
+///
+/// During a run, the notifications go to a temporary file as they are in memory, which takes a third of the bytes.
+/// `finish` turns them into text. So the journal takes little CPU time from the nodes that it is to check.
 package final class FeedJournal: Sendable {
+    /// Precedes the notifications of a batch in the temporary file.
+    private struct Head: BitwiseCopyable {
+        let subscriber: Int
+        let count: Int
+        /// A ledger time; the largest number if nothing was lost.
+        let lostAfter: UInt64
+        let shard: UInt16
+    }
+
+    /// What the text needs of a notification.
+    private struct Item {
+        static var size: Int { MemoryLayout<Item>.size }
+
+        let id: TransactionID
+        let decision: Decision
+        let roles: FeedFilter
+    }
+
     private struct State {
-        let file: LineFile
-        var format = JournalFormat()
+        /// The temporary file has no name. `nil` after `finish`.
+        var temporary: (writer: LineFile, reader: UnsafeMutablePointer<FILE>)?
         var lines: UInt64 = 0
     }
+
+    private let path: String
     private let state: Mutex<State>
 
-    package init(path: String) throws { state = Mutex(State(file: try LineFile(path: path))) }
+    package init(path: String) throws {
+        self.path = path
+        let writer = try LineFile(path: path)
+        guard let reader = fopen(path, "re") else { throw Failure.file(path: path, action: "read", code: errno) }
+        unlink(path)
+        state = Mutex(State(temporary: (writer, reader)))
+    }
 
     /// The number of lines so far.
     package var lines: UInt64 { state.withLock { $0.lines } }
@@ -25,25 +56,58 @@ package final class FeedJournal: Sendable {
     ///   - participants: those whom the subscription covers.
     package func receive(_ part: NotificationBatch, at subscriber: Int = 0, for participants: ParticipantSet) {
         state.withLock { state in
-            func write(_ format: inout JournalFormat, to buffer: inout WireWriter) {
-                if let time = part.lostAfter?.rawValue {
-                    let line = "{\"lostAfter\":\(time),\"shard\":\(part.shard),\"subscriber\":\(subscriber)}\n"
-                    Array(line.utf8).withUnsafeBytes { buffer.raw($0) }
+            guard let file = state.temporary?.writer else { return }
+            let lostAfter = part.lostAfter?.rawValue ?? .max
+            file.buffer.value(
+                Head(subscriber: subscriber, count: part.lines.count, lostAfter: lostAfter, shard: part.shard.rawValue))
+            file.buffer.append(atMost: part.lines.count * Item.size) { memory in
+                for (position, line) in part.lines.enumerated() {
+                    let item = Item(id: line.payment.id, decision: line.decision, roles: line.role(of: participants))
+                    memory.storeBytes(of: item, toByteOffset: position * Item.size, as: Item.self)
                 }
-                for line in part.lines {
-                    format.append(
-                        line.payment.id, .decided(line.decision), shard: part.shard, roles: line.role(of: participants),
-                        subscriber: subscriber, to: &buffer)
-                }
+                return memory.count
             }
-            write(&state.format, to: &state.file.buffer)
-            state.file.lineEnded()
+            file.lineEnded()
             state.lines += UInt64(part.lines.count)
         }
     }
 
-    /// Writes the remaining lines and closes the file. Call it after the end of the subscriptions.
-    package func finish() throws { try state.withLock { try $0.file.finish() } }
+    /// Writes the journal. Later notifications and later calls are ignored.
+    package func finish() throws {
+        guard let (writer, reader) = state.withLock({ $0.temporary.take() }) else { return }
+        defer { fclose(reader) }
+        try writer.finish()
+        let file = try LineFile(path: path)
+        var format = JournalFormat()
+        func read(_ count: Int) -> [UInt8]? {
+            let bytes = [UInt8](unsafeUninitializedCapacity: count) { $1 = fread($0.baseAddress, 1, count, reader) }
+            return bytes.count == count ? bytes : nil
+        }
+        while let head = read(MemoryLayout<Head>.size)?.withUnsafeBytes({ $0.loadUnaligned(as: Head.self) }),
+            let items = read(head.count * Item.size)
+        {
+            items.withUnsafeBytes { Self.write(head, $0, &format, to: &file.buffer) }
+            file.lineEnded()
+        }
+        let readError = ferror(reader) == 0 ? nil : errno
+        try file.finish()
+        if let readError { throw Failure.file(path: path, action: "read", code: readError) }
+    }
+
+    private static func write(
+        _ head: Head, _ items: UnsafeRawBufferPointer, _ format: inout JournalFormat, to text: inout WireWriter
+    ) {
+        if head.lostAfter != .max {
+            let line = "{\"lostAfter\":\(head.lostAfter),\"shard\":\(head.shard),\"subscriber\":\(head.subscriber)}\n"
+            Array(line.utf8).withUnsafeBytes { text.raw($0) }
+        }
+        for position in 0..<head.count {
+            let item = items.loadUnaligned(fromByteOffset: position * Item.size, as: Item.self)
+            format.append(
+                item.id, .decided(item.decision), shard: ShardID(head.shard), roles: item.roles,
+                subscriber: head.subscriber, to: &text)
+        }
+    }
 }
 
 extension PaymentNotification {

@@ -257,15 +257,28 @@ struct JournalFormat {
             add(UInt64(number))
         }
 
-        /// Writes four digits at a time.
+        @inline(__always)
         mutating func add(_ number: UInt64) {
-            let (high, low) = number.quotientAndRemainder(dividingBy: 10_000)
-            if high > 0 { add(high) }
-            let rest = UInt32(low)
-            let digits = rest / 1_000 | (rest / 100 % 10) << 8 | (rest / 10 % 10) << 16 | (rest % 10) << 24
-            let leadingZeros = high > 0 ? 0 : min(digits.trailingZeroBitCount / 8, 3)
-            end(room: 4).storeBytes(of: (digits | 0x3030_3030) &>> (8 * leadingZeros), as: UInt32.self)
-            count += 4 - leadingZeros
+            if number < 100_000_000 { add(eightDigits: number, isFirst: true) } else { add(long: number) }
+        }
+
+        private mutating func add(long number: UInt64) {
+            add(number / 100_000_000)
+            add(eightDigits: number % 100_000_000, isFirst: false)
+        }
+
+        /// Halves the digits three times, side by side in one word, so that each ends in its own byte. The products
+        /// divide by 100 and by 10 (Granlund and Montgomery, PLDI 1994). Only the first digits lose leading zeros.
+        @inline(__always)
+        private mutating func add(eightDigits number: UInt64, isFirst: Bool) {
+            let fours = number / 10_000 | (number % 10_000) << 32
+            let hundreds = (fours &* 10_486) >> 20 & 0x0000_007F_0000_007F
+            let twos = hundreds | (fours &- hundreds &* 100) << 16
+            let tens = (twos &* 103) >> 10 & 0x000F_000F_000F_000F
+            let digits = tens | (twos &- tens &* 10) << 8
+            let zeros = isFirst ? min(digits.trailingZeroBitCount / 8, 7) : 0
+            end(room: 8).storeBytes(of: (digits | 0x3030_3030_3030_3030) &>> (8 * zeros), as: UInt64.self)
+            count += 8 - zeros
         }
     }
 }

@@ -86,9 +86,9 @@ extension LoadEngine {
 
     private func receive(_ part: NotificationBatch, identity: Int, _ elapsed: UInt64) {
         var responses = 0
-        openPayments.prefetch(part.lines)
         // A line with the act `payment` repeats the reply: there was no authorisation, or the payment was rejected.
         for at in part.lines.indices where part.lines[at].payment.act != .payment {
+            if at + 6 < part.lines.count { openPayments.prefetch(part.lines[at + 6].payment.id) }
             let id = part.lines[at].payment.id
             let act = part.lines[at].payment.act
             let decision = part.lines[at].decision

@@ -288,8 +288,8 @@ final class LoadEngine: ClientDriverOwner {
             let isSent = driver.submit(payment, identity: identity, deadline: now + timeout, token: intended, now: now)
             count(payment, isSent: isSent, to: Int(shard.rawValue), intended, elapsed)
         } else {
-            let lane = lanes.add(payment, identity: identity, shard: shard, intended, opened: elapsed)
-            if lanes.isFull(lane) { send(lane, now) }
+            let full = lanes.add(payment, identity: identity, shard: shard, intended, opened: elapsed)
+            if let full { send(full, now) }
         }
     }
 

@@ -30,13 +30,12 @@ struct LoadLanes {
 
     func identity(_ lane: Int) -> Int { lane / shards }
     func shard(_ lane: Int) -> Int { lane % shards }
-    func isFull(_ lane: Int) -> Bool { batches[open[lane]].instructions.count >= size }
 
-    /// Appends a payment to the open batch of its lane. Returns the lane.
+    /// Appends a payment to the open batch of its lane. Returns the lane if that batch is full now.
     @inline(__always)
     mutating func add(
         _ instruction: Instruction, identity: Int, shard: ShardID, _ intended: UInt64, opened now: UInt64
-    ) -> Int {
+    ) -> Int? {
         let lane = identity * shards + Int(shard.rawValue)
         if openedAt[lane] == .max {
             open[lane] = newBatch()
@@ -46,7 +45,7 @@ struct LoadLanes {
         batches[batch].instructions.append(instruction)
         batches[batch].intended.append(intended)
         waiting += 1
-        return lane
+        return batches[batch].intended.count >= size ? lane : nil
     }
 
     /// The lane with the oldest open batch, if that batch was opened before `time`.

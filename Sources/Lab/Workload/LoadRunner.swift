@@ -1,3 +1,4 @@
+import CSuanpanPlatform
 import NIOCore
 import NIOPosix
 import SuanpanClearingModel
@@ -11,6 +12,7 @@ package enum LoadRunner {
     /// - Throws: `Failure` if the load cannot run. If the load runs but finds problems, the result contains them.
     package static func run(_ configuration: LoadConfiguration) async throws -> LoadResult {
         try check(configuration)
+        suanpan_keep_large_allocations()
         let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
         defer { group.shutdownGracefully { _ in } }
         let isCancelled = Atomic(false)

@@ -1,6 +1,5 @@
 import CSuanpanPrefetch
 import SuanpanClearingModel
-import SuanpanWire
 
 /// What a load knows about a payment until it ends.
 package struct OpenPayment: Hashable, Sendable {
@@ -85,10 +84,13 @@ package struct OpenPayments: Sendable {
         ring = larger
     }
 
-    /// Brings the slots of these payments into the CPU cache. They were last used when the payments were sent.
-    func prefetch(_ lines: [PaymentNotification]) {
+    /// Brings the slot of a payment into the CPU cache. It was last used when the payment was sent.
+    @inline(__always)
+    func prefetch(_ id: TransactionID) {
         ring.withUnsafeBufferPointer { slots in
-            for line in lines { suanpan_prefetch(slots.baseAddress! + index(of: line.payment.id.sequence)) }
+            let slot = UnsafeRawPointer(slots.baseAddress! + index(of: id.sequence))
+            suanpan_prefetch(slot)
+            suanpan_prefetch(slot + MemoryLayout<Slot>.size - 1)
         }
     }
 

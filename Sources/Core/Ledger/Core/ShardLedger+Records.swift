@@ -1,12 +1,12 @@
-import CSuanpanPrefetch
 import SuanpanClearingModel
 
 /// Buffers of the apply loop. They are allocated once and used for all entries.
 final class RecordScratch {
-    /// Number of records whose index lines and rows are prefetched together, before the records are decided.
-    static let blockSize = 64
+    /// Number of records whose final slots go to the memtable together.
+    static let blockSize = 256
 
-    let keys = UnsafeMutablePointer<IndexKey>.allocate(capacity: blockSize)
+    /// See `LookAhead`.
+    let keys = UnsafeMutablePointer<IndexKey>.allocate(capacity: LookAhead.keyCount)
     /// The final slots that a block has written.
     let finalSlots = UnsafeMutablePointer<IndexSlot>.allocate(capacity: blockSize)
     /// One row for each open day.
@@ -70,24 +70,27 @@ extension ShardLedger {
         _ facts: inout FactCursor, _ context: RecordContext, _ template: Decision,
         _ decisions: UnsafeMutablePointer<Decision>
     ) {
-        let keys = scratch.keys
         let days = scratch.days
         let reader = index.reader
         let horizon = horizon.rawValue
         let finalSlots = scratch.finalSlots
         var finalCount = 0
-        lookAhead(records, range, context)
+        let lookAhead = LookAhead(records: records, range: range, keys: scratch.keys, index: reader)
+        for slot in range.lowerBound - LookAhead.distance..<range.lowerBound {
+            lookAhead.advance(to: slot, context, reservations)
+        }
 
         var hash = runningHash
         var slot = range.lowerBound
         while slot < range.upperBound {
             let record = RecordView(slot, of: records)
             let ordinal = firstOrdinal &+ UInt64(slot)
-            let key = keys[slot &- range.lowerBound]
+            lookAhead.advance(to: slot, context, reservations)
+            let key = lookAhead[slot]
             // The row of the record's business day; −1 = the day is not open.
             var row = dayCount &- 1
             while row >= 0, days[row].day != record.id.day.rawValue { row &-= 1 }
-            RecordView(slot &+ RecordScratch.blockSize, of: records).prefetch()
+            if row >= 0 { days[row].ceilings.prefetch(record.id) }
             let fact = slot == facts.nextRecord ? facts.take() : Fact.none
             let decision = decisions + slot
             decision.pointee = template
@@ -162,37 +165,6 @@ extension ShardLedger {
         context.take(payment, scratch.days + day)
         context.book(payment.amount, from: payment.debtor, to: payment.creditor)
         return .accepted
-    }
-
-    /// Computes the keys of a block, and brings into the CPU cache what its records will need.
-    ///
-    /// Nearly every index line comes from main memory, and often the partition's directory and the reservations too.
-    /// Each loop asks for the addresses that the loop before has made known, so many reads are under way at a time.
-    private func lookAhead(_ records: UnsafeRawPointer, _ range: Range<Int>, _ context: RecordContext) {
-        let keys = scratch.keys
-        let reader = index.reader
-        for (position, slot) in range.enumerated() {
-            let id = RecordView(slot, of: records).id
-            keys[position] = context.fingerprint.key(id)
-            suanpan_prefetch(reader.entry(keys[position].fingerprint))
-            context.ids.prefetch(UInt64(id.debtor.rawValue))
-        }
-        for (position, slot) in range.enumerated() {
-            let record = RecordView(slot, of: records)
-            reader.prefetch(keys[position].fingerprint)
-            guard record.authorisedBy != .nobody else { continue }
-            let debtor = context.ids.find(UInt64(record.id.debtor.rawValue))
-            let instructing = context.ids.find(UInt64(record.id.instructing.rawValue))
-            suanpan_prefetch(context.accounts + debtor)
-            suanpan_prefetch(context.parties.rows + debtor)
-            context.parties.reservedSums.prefetch(holder: instructing, debtor: debtor)
-            if record.act == .accept { suanpan_prefetch(context.positions + debtor) }
-        }
-        for position in 0..<range.count { reader.prefetchOverflow(keys[position].fingerprint) }
-        guard reservations.count > 0 else { return }
-        for (position, slot) in range.enumerated() where RecordView(slot, of: records).act == .accept {
-            if let found = reader.probe(keys[position]) { reservations.prefetch(found.pointee.ordinal) }
-        }
     }
 
     /// Decides a record that is not a plain payment of an open day, and ends no reservation. It is rare.

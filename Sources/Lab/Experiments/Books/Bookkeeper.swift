@@ -86,6 +86,9 @@ final class Bookkeeper: Sendable {
         return check
     }
 
+    /// Writes the journal of a run that ends without `close`. No audit follows, so an error only loses evidence.
+    func abandon() { try? journal.finish() }
+
     /// Refunds one more minor unit of the payments that were refunded in full. Whatever the faults have done, each
     /// shard must still know them. Returns an error if it does not.
     private func exceedCaps() async throws -> String? {

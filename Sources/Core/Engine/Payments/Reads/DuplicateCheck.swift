@@ -87,6 +87,8 @@ final class DuplicateCheck: NodePart {
     private func replyOrWait(_ check: PendingCheck) {
         if check.open.isEmpty {
             finish(check)
+        } else if waiting.isEmpty, readCount < Limits.originalReads {
+            beginRead(check)
         } else {
             waiting.join(check, of: check.request.account)
         }
@@ -94,18 +96,17 @@ final class DuplicateCheck: NodePart {
     }
 
     private func beginReads() {
-        while readCount < Limits.originalReads, let check = waiting.next() {
-            guard links.connections[check.request.reply.connection] != nil else {
-                // Nobody would get the reply.
-                finish(check)
-                continue
-            }
-            localReads += 1
-            replicas.readRecords(check.ordinals, of: check.shard.shard) { [unowned self] originals, failure in
-                localReads -= 1
-                if let failure { return unreadable(Read(check: check), "\(failure)") }
-                found(originals, by: Read(check: check))
-            }
+        while readCount < Limits.originalReads, let check = waiting.next() { beginRead(check) }
+    }
+
+    private func beginRead(_ check: PendingCheck) {
+        // Without its connection, nobody would get the reply.
+        guard links.connections[check.request.reply.connection] != nil else { return finish(check) }
+        localReads += 1
+        replicas.readRecords(check.ordinals, of: check.shard.shard) { [unowned self] originals, failure in
+            localReads -= 1
+            if let failure { return unreadable(Read(check: check), "\(failure)") }
+            found(originals, by: Read(check: check))
         }
     }
 

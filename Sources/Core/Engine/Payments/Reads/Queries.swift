@@ -1,3 +1,4 @@
+import DequeModule
 import SuanpanClearingModel
 import SuanpanLedger
 import SuanpanWire
@@ -20,9 +21,6 @@ final class Queries: NodePart {
     private struct Read {
         var want: Want
         var request: PendingRequest
-        /// The commit index that must be applied first. `nil` until a quorum has confirmed that this replica still
-        /// leads.
-        var index: LogIndex?
     }
 
     /// A confirmed query that waits for the end of a reservation.
@@ -35,8 +33,10 @@ final class Queries: NodePart {
 
     /// The ids that are being looked up.
     private(set) var ids = Shares(limit: Limits.maximumReads)
-    /// The waiting reads of each shard, by their token.
-    private var waiting: [[UInt64: Read]]
+    /// For each shard, by their token: the reads that wait until a quorum confirms that this replica still leads.
+    private var unconfirmed: [[UInt64: Read]]
+    /// For each shard: the reads that then wait until a commit index is applied. These indexes ascend.
+    private var confirmed: [Deque<(index: LogIndex, read: Read)>]
     /// The held queries of each shard. All are looked at after each apply, so their number is bounded. A query beyond
     /// its sender's share is served at once.
     private var held: [[HeldQuery]]
@@ -52,7 +52,8 @@ final class Queries: NodePart {
         self.links = links
         self.replicas = replicas
         self.duplicateCheck = duplicateCheck
-        waiting = Array(repeating: [:], count: replicas.groups.shardCount)
+        confirmed = Array(repeating: [], count: replicas.groups.shardCount)
+        unconfirmed = Array(repeating: [:], count: replicas.groups.shardCount)
         held = Array(repeating: [], count: replicas.groups.shardCount)
     }
 
@@ -93,7 +94,7 @@ final class Queries: NodePart {
         connection.pendingRequests += 1
         connection.pendingBytes += request.bytes
         let token = context.token()
-        waiting[Int(shard.rawValue)][token] = Read(want: want, request: request)
+        unconfirmed[Int(shard.rawValue)][token] = Read(want: want, request: request)
         replicas.raft(of: group) { $0.read(token: token, now: now, &$1) }
     }
 
@@ -102,16 +103,18 @@ final class Queries: NodePart {
     /// A quorum has confirmed that this replica still leads. `index` is the commit index that this read must wait for.
     /// Only this read is served here: one round confirms thousands of reads, and each of them gets its own call.
     func confirmed(_ token: UInt64, at index: LogIndex, _ group: Group) {
-        waiting[Int(group.shard.rawValue)][token]?.index = index
-        if let shard = group.clearing { serve(token, shard) }
+        let slot = Int(group.shard.rawValue)
+        guard let shard = group.clearing, let read = unconfirmed[slot].removeValue(forKey: token) else { return }
+        if index <= group.applied { serve(read, shard) } else { confirmed[slot].append((index, read)) }
     }
 
     /// Serves the reads whose index is applied now.
     func serve(_ group: Group) {
         let slot = Int(group.shard.rawValue)
         if !held[slot].isEmpty { serveHeld(group) }
-        guard !waiting[slot].isEmpty, let shard = group.clearing else { return }
-        for token in waiting[slot].keys.sorted() { serve(token, shard) }
+        while let index = confirmed[slot].first?.index, index <= group.applied, let shard = group.clearing {
+            serve(confirmed[slot].removeFirst().read, shard)
+        }
     }
 
     func tick() {
@@ -136,10 +139,8 @@ final class Queries: NodePart {
         return due
     }
 
-    private func serve(_ token: UInt64, _ shard: ClearingShard) {
+    private func serve(_ read: Read, _ shard: ClearingShard) {
         let slot = Int(shard.shard.rawValue)
-        guard let read = waiting[slot][token], let index = read.index, index <= shard.group.applied else { return }
-        waiting[slot][token] = nil
         switch read.want {
         case .query(let ids, let until):
             guard let until, now < until, let account = read.request.account, holds.hasRoom(for: 1, of: account),
@@ -189,16 +190,19 @@ final class Queries: NodePart {
 
     /// This replica no longer leads. The client must retry at the next leader.
     func fail(_ token: UInt64, _ group: Group) {
-        guard let read = waiting[Int(group.shard.rawValue)].removeValue(forKey: token) else { return }
-        end(read.request)
-        replicas.refuse(read.request.reply, shard: group.shard, .notLeader)
+        guard let read = unconfirmed[Int(group.shard.rawValue)].removeValue(forKey: token) else { return }
+        refuse(read.request, group)
     }
 
     func failAll(_ group: Group) {
-        for token in waiting[Int(group.shard.rawValue)].keys.sorted() { fail(token, group) }
-        for query in takeHeld(group, where: { _ in true }) {
-            end(query.request)
-            replicas.refuse(query.request.reply, shard: group.shard, .notLeader)
-        }
+        let slot = Int(group.shard.rawValue)
+        while let (_, read) = confirmed[slot].popFirst() { refuse(read.request, group) }
+        for token in unconfirmed[slot].keys.sorted() { fail(token, group) }
+        for query in takeHeld(group, where: { _ in true }) { refuse(query.request, group) }
+    }
+
+    private func refuse(_ request: PendingRequest, _ group: Group) {
+        end(request)
+        replicas.refuse(request.reply, shard: group.shard, .notLeader)
     }
 }
