@@ -32,6 +32,7 @@ package final class EngineCluster {
         package var fatal: EngineFailure?
         /// How far this node's wall clock is ahead of the true time.
         package var daysAhead: UInt64 = 0
+        private var receiveBuffer: [UInt8] = []
 
         init(_ replica: ReplicaID) { self.replica = replica }
 
@@ -43,9 +44,12 @@ package final class EngineCluster {
         }
 
         fileprivate func received(_ bytes: [UInt8], on id: ConnectionID, now: MonotonicTime) {
-            bytes.withUnsafeBytes {
-                engine?.received($0, on: id, now: now)
-                newcomer?.received($0, on: id)
+            // The buffer is overwritten afterwards, as a real one is. So a view that outlives the call shows.
+            receiveBuffer.replaceSubrange(0..., with: bytes)
+            receiveBuffer.withUnsafeMutableBytes {
+                engine?.received(UnsafeRawBufferPointer($0), on: id, now: now)
+                newcomer?.received(UnsafeRawBufferPointer($0), on: id)
+                $0.initializeMemory(as: UInt8.self, repeating: 0xA5)
             }
         }
 

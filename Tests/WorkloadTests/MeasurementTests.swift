@@ -143,6 +143,33 @@ struct MeasurementTests {
         #expect(throws: ClientError.self) { try meter.figures() }
     }
 
+    @Test("a journal writes numbers of every length, also beyond its first buffer")
+    func numbers() throws {
+        var random = SeededRandom(seed: 1)
+        let powers = sequence(first: UInt64(1)) { $0 < .max / 10 ? $0 * 10 : nil }
+        let numbers =
+            powers.flatMap { [$0 - 1, $0] } + [.max] + (0..<10_000).map { $0 * 10_001 }
+            + (0..<15_000).map { random.next() >> ($0 % 64) }
+        let path = "/tmp/suanpan-numbers-\(getpid()).journal"
+        defer { unlink(path) }
+        let journal = try FeedJournal(path: path)
+        let paid = payment(17, 18, 5, sequence: TransactionID.maximumSequence)
+        for number in numbers {
+            let decision = Decision(
+                outcome: .accepted, status: .decided, slot: .max, window: WindowID(.max), index: LogIndex(number),
+                shard: ShardID(2), ledgerTime: WallTime(number))
+            let lines = [PaymentNotification(decision, paid)]
+            journal.receive(NotificationBatch(shard: ShardID(2), lines: lines, next: .zero, isExpired: false), for: [])
+        }
+        try journal.finish()
+        let lines = LoadRunnerTests.lines(path)
+        let wrong = zip(lines, numbers).first { line, number in
+            line != "{\"id\":\"\(paid.id)\",\"outcome\":\"accepted\",\"shard\":2,\"index\":\(number),\"slot\":65535,"
+                + "\"window\":4294967295,\"ledgerTime\":\(number),\"roles\":0}"
+        }
+        #expect(lines.count == numbers.count && wrong?.0 == nil)
+    }
+
     @Test("the journal of a subscriber says for whom it was notified of a payment")
     func recorded() throws {
         func line(_ outcome: Outcome, _ sequence: UInt64) -> PaymentNotification {

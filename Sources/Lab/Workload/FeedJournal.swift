@@ -58,16 +58,19 @@ package final class FeedJournal: Sendable {
         state.withLock { state in
             guard let file = state.temporary?.writer else { return }
             let lostAfter = part.lostAfter?.rawValue ?? .max
-            file.buffer.value(
-                Head(subscriber: subscriber, count: part.lines.count, lostAfter: lostAfter, shard: part.shard.rawValue))
-            file.buffer.append(atMost: part.lines.count * Item.size) { memory in
-                for (position, line) in part.lines.enumerated() {
-                    let item = Item(id: line.payment.id, decision: line.decision, roles: line.role(of: participants))
-                    memory.storeBytes(of: item, toByteOffset: position * Item.size, as: Item.self)
+            let count = part.lines.count
+            file.write { buffer in
+                buffer.value(
+                    Head(subscriber: subscriber, count: count, lostAfter: lostAfter, shard: part.shard.rawValue))
+                buffer.append(atMost: count * Item.size) { memory in
+                    for (position, line) in part.lines.enumerated() {
+                        let item = Item(
+                            id: line.payment.id, decision: line.decision, roles: line.role(of: participants))
+                        memory.storeBytes(of: item, toByteOffset: position * Item.size, as: Item.self)
+                    }
+                    return memory.count
                 }
-                return memory.count
             }
-            file.lineEnded()
             state.lines += UInt64(part.lines.count)
         }
     }
@@ -86,8 +89,7 @@ package final class FeedJournal: Sendable {
         while let head = read(MemoryLayout<Head>.size)?.withUnsafeBytes({ $0.loadUnaligned(as: Head.self) }),
             let items = read(head.count * Item.size)
         {
-            items.withUnsafeBytes { Self.write(head, $0, &format, to: &file.buffer) }
-            file.lineEnded()
+            file.write { text in items.withUnsafeBytes { Self.write(head, $0, &format, to: &text) } }
         }
         let readError = ferror(reader) == 0 ? nil : errno
         try file.finish()

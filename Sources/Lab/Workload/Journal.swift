@@ -19,7 +19,7 @@ final class LineFile {
     }
 
     let path: String
-    var buffer = WireWriter()
+    private var buffer = WireWriter()
     private let descriptor: Int32
     private let writer = NIOThreadPool(numberOfThreads: 1)
     private let shared = Shared()
@@ -28,21 +28,26 @@ final class LineFile {
         self.path = path
         descriptor = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o644)
         guard descriptor >= 0 else { throw .file(path: path, action: "write", code: errno) }
-        buffer.reserve(2 * Self.chunkBytes)
+        buffer.reserve(Self.chunkBytes + Self.chunkBytes / 2)
         writer.start()
     }
 
-    /// Passes a full buffer to the writing thread. Waits if the disk is far behind, so no line is ever lost.
+    /// Lets `body` append to the buffer, and passes a full buffer to the writing thread. Waits if the disk is far
+    /// behind, so no line is ever lost.
     @inline(__always)
-    func lineEnded() {
-        if buffer.count >= Self.chunkBytes { handOver() }
+    func write(_ body: (inout WireWriter) -> Void) {
+        func fill(_ buffer: inout WireWriter) -> Int {
+            body(&buffer)
+            return buffer.count
+        }
+        if fill(&buffer) >= Self.chunkBytes { handOver() }
     }
 
     private func handOver() {
         guard buffer.count > 0 else { return }
         while shared.queued.load(ordering: .relaxed) > Self.maximumQueuedBytes { usleep(1_000) }
         let bytes = buffer.take()
-        buffer.reserve(2 * Self.chunkBytes)
+        buffer.reserve(Self.chunkBytes + Self.chunkBytes / 2)
         shared.queued.add(bytes.count, ordering: .relaxed)
         let shared = shared
         let descriptor = descriptor
@@ -121,8 +126,7 @@ final class KeptJournal {
         spare = []
         for index in full.indices {
             for end in full[index] {
-                format.append(end.id, end.result, shard: slots.route(end.id), to: &file.buffer)
-                file.lineEnded()
+                file.write { format.append(end.id, end.result, shard: slots.route(end.id), to: &$0) }
             }
             full[index] = []
         }

@@ -33,13 +33,13 @@ extension LoadEngine {
     func followExcuses(_ now: MonotonicTime) {
         let excuses = configuration.excuses.current
         let elapsed = (now - start).nanoseconds
-        if excuses.banks != statistics.service.excuses.banks {
-            for id in openPayments.markTouched(by: excuses) {
+        if excuses.banks != tally.statistics.service.excuses.banks {
+            for id in tally.openPayments.markTouched(by: excuses) {
                 let shard = configuration.topology.slots.route(id)
-                statistics.service.outages.withdraw(from: Int(shard.rawValue), at: elapsed)
+                tally.statistics.service.outages.withdraw(from: Int(shard.rawValue), at: elapsed)
             }
         }
-        statistics.service.follow(excuses, at: elapsed)
+        tally.statistics.service.follow(excuses, at: elapsed)
     }
 
     func driver(_ driver: ClientDriver, ended output: ClientOutput) {
@@ -64,7 +64,7 @@ extension LoadEngine {
             var payment = OpenPayment(intended: intended)
             if banksAuthorise {
                 // After `reserved` the payment stays open. If it is not open any more, a line has overtaken this reply.
-                guard !completion.result.isReserved, let open = openPayments.end(completion.id) else { continue }
+                guard !completion.result.isReserved, let open = tally.openPayments.end(completion.id) else { continue }
                 payment.isBankTouched = open.isBankTouched
             }
             ended(completion.id, completion.result, shard, payment, elapsed)
@@ -80,15 +80,19 @@ extension LoadEngine {
             end(.failure(Failure(.experiment, "the load cannot subscribe to the outcomes of its payments: \(reason)")))
         case .received(let part):
             if !silentFeeds.isEmpty { silentFeeds.remove(feed(of: identity, part.shard)) }
-            receive(part, identity: identity, elapsed)
+            receive(part, identity: identity, elapsed, &tally, &generator, &payers)
         }
     }
 
-    private func receive(_ part: NotificationBatch, identity: Int, _ elapsed: UInt64) {
+    /// The last three parameters are this load's own properties, which are borrowed once for all lines.
+    private func receive(
+        _ part: NotificationBatch, identity: Int, _ elapsed: UInt64, _ tally: inout LoadTally,
+        _ generator: inout PaymentGenerator, _ payers: inout Payers?
+    ) {
         var responses = 0
         // A line with the act `payment` repeats the reply: there was no authorisation, or the payment was rejected.
         for at in part.lines.indices where part.lines[at].payment.act != .payment {
-            if at + 6 < part.lines.count { openPayments.prefetch(part.lines[at + 6].payment.id) }
+            if at + 6 < part.lines.count { tally.openPayments.prefetch(part.lines[at + 6].payment.id) }
             let id = part.lines[at].payment.id
             let act = part.lines[at].payment.act
             let decision = part.lines[at].decision
@@ -96,8 +100,9 @@ extension LoadEngine {
             // The planter repeats its own payments.
             let isPlanted = configuration.plants && planter?.awaits(id) == true
             var isOwn = false
-            while let payment = openPayments.end(id) {
-                ended(id, .decided(decision), part.shard, payment, elapsed)
+            while let payment = tally.openPayments.end(id) {
+                tally.ended(id, .decided(decision), part.shard, payment, elapsed)
+                if configuration.plants { planter?.ended(id, decision.outcome) }
                 isOwn = true
             }
             guard isOwn, !isPlanted, let outcome = decision.outcome else { continue }
@@ -112,25 +117,17 @@ extension LoadEngine {
         let elapsed = (now - start).nanoseconds
         // The client ends requests without a reply by itself, up to some milliseconds after the timeout.
         let maximumWait = (timeout + .milliseconds(100)).nanoseconds
-        while let (id, payment) = openPayments.endOldest(sentBefore: elapsed - min(elapsed, maximumWait)) {
+        while let (id, payment) = tally.openPayments.endOldest(sentBefore: elapsed - min(elapsed, maximumWait)) {
             ended(id, .unknown, configuration.topology.slots.route(id), payment, elapsed)
         }
     }
 
-    /// Counts the end of a payment, and writes it to the journal.
     @inline(__always)
     private func ended(
         _ id: TransactionID, _ result: RecordResult, _ shard: ShardID, _ payment: OpenPayment, _ elapsed: UInt64
     ) {
-        outstanding -= 1
-        statistics.ended(id, payment, result, shard: Int(shard.rawValue), elapsed: elapsed)
+        tally.ended(id, result, shard, payment, elapsed)
         if configuration.plants { planter?.ended(id, result.finalOutcome) }
-        if let kept {
-            kept.append(id, result)
-        } else if let journal {
-            journalFormat.append(id, result, shard: shard, to: &journal.buffer)
-            journal.lineEnded()
-        }
     }
 }
 

@@ -15,8 +15,8 @@ extension LoadEngine {
         nextReport = nextReport + intervalSpan
         // New ids use the new business day as soon as it begins. Shards open it the evening before.
         generator.day = configuration.day(at: Clocks.wall())
-        var interval = statistics.interval(
-            now, elapsed: (now - start).nanoseconds, inFlight: outstanding + lanes.waiting, isWarmUp: !isWarm,
+        var interval = tally.statistics.interval(
+            now, elapsed: (now - start).nanoseconds, inFlight: tally.outstanding + lanes.waiting, isWarmUp: !isWarm,
             slowMs: configuration.slowMs(), section: configuration.section())
         var reasons = driver.core.blockers(now: now)
         // If shards decide nothing, or the load gets no notifications, the banks are not the reason.
@@ -25,8 +25,8 @@ extension LoadEngine {
         }
         bankResponses = 0
         interval.reason = reasons.joined(separator: ", ")
-        let outages = statistics.service.takeOutages(at: (now - start).nanoseconds)
-        if isWarm { configuration.shardFigures(statistics.acceptedByShard, outages) }
+        let outages = tally.statistics.service.takeOutages(at: (now - start).nanoseconds)
+        if isWarm { configuration.shardFigures(tally.statistics.acceptedByShard, outages) }
         configuration.interval(interval)
         // After a wait, the last interval has the replies that the user has waited for. It may be very short. Its rates
         // would then be much higher than its counts.
@@ -36,13 +36,13 @@ extension LoadEngine {
 
     /// Whether no bank has responded since the last report, although a payment waits longer than a bank usually takes.
     private func areBanksSilent(_ now: MonotonicTime) -> Bool {
-        guard bankResponses == 0, let sent = openPayments.oldestSent else { return false }
+        guard bankResponses == 0, let sent = tally.openPayments.oldestSent else { return false }
         return (now - start).nanoseconds > sent + UInt64(Participant.defaultResponseTimeout) * 100_000_000
     }
 
     func finish(_ now: MonotonicTime) {
         report(now)
-        var result = statistics.result(open: outstanding)
+        var result = tally.statistics.result(open: tally.outstanding)
         result.payers = payers?.figures
         result.key = planter?.key
         result.errors = driver.errors

@@ -18,18 +18,14 @@ final class LoadEngine: ClientDriverOwner {
     }
 
     let configuration: LoadConfiguration
-    let journal: LineFile?
     var driver: ClientDriver!
     var phase = Phase.connecting(since: MonotonicTime(0))
     var generator: PaymentGenerator
     var schedule: LoadSchedule
-    var statistics: LoadStatistics
+    var tally: LoadTally
     var lanes: LoadLanes
-    var journalFormat = JournalFormat()
-    let kept: KeptJournal?
     /// Whether some payments need authorisation. Only then the load subscribes, and keeps a list of its open payments.
     let banksAuthorise: Bool
-    var openPayments = OpenPayments()
     /// `nil` = nobody resumes a failed payment.
     var payers: Payers?
     var planter: Planter?
@@ -40,8 +36,6 @@ final class LoadEngine: ClientDriverOwner {
     var silentFeeds: Set<Int> = []
     /// The intended time of the first payment.
     var start = MonotonicTime(0)
-    /// The number of payments that were sent and have no outcome yet.
-    var outstanding = 0
     /// Notes about failed payments count too.
     var queriesInFlight = 0
     var nextReport = MonotonicTime(0)
@@ -57,6 +51,8 @@ final class LoadEngine: ClientDriverOwner {
     private let warmUp: UInt64
     private(set) var isWarm = false
     private let paymentsInFlight: Int
+    /// The client limits only the requests without a reply. A payment that waits for its bank has had its reply.
+    private let largestOutstanding: Int
     /// The most payments that one loop iteration makes without a rate. After that the load reads replies first.
     private static let paymentsPerIteration = 4_096
     /// In an overload, a payment that is later than so many nanoseconds is counted as not sent.
@@ -88,11 +84,10 @@ final class LoadEngine: ClientDriverOwner {
         }
         self.configuration = configuration
         paymentsInFlight = configuration.paymentsInFlight
-        self.journal = journal
-        self.kept = kept
         self.generator = generator
         self.generator.largestDebit = configuration.largestDebit
         banksAuthorise = generator.banksAuthorise
+        largestOutstanding = generator.banksAuthorise ? configuration.maximumPending : .max
         payers = generator.banksAuthorise ? configuration.payers.map { Payers($0, seed: configuration.seed) } : nil
         if configuration.plants {
             planter = try Planter(
@@ -105,7 +100,9 @@ final class LoadEngine: ClientDriverOwner {
         self.finished = finished
         schedule = LoadSchedule(plan: configuration.plan)
         let shards = configuration.topology.placements.count
-        statistics = LoadStatistics(shards: shards, apart: configuration.apart)
+        tally = LoadTally(
+            LoadStatistics(shards: shards, apart: configuration.apart), banksAuthorise: generator.banksAuthorise,
+            journal: journal, kept: kept)
         lanes = LoadLanes(identities: configuration.identities.count, shards: shards, size: configuration.batch)
         timeout = .milliseconds(UInt64(configuration.timeoutSeconds * 1_000))
         intervalSpan = MonotonicTime.Span(nanoseconds: UInt64(configuration.intervalSeconds * 1e9))
@@ -161,12 +158,12 @@ final class LoadEngine: ClientDriverOwner {
         case .draining(let since):
             let seconds = Int(configuration.timeoutSeconds.rounded(.up))
             // Attempts that have begun may end after the plan.
-            let isPlanting = !statistics.interrupted && planter?.hasMore == true
+            let isPlanting = !tally.statistics.interrupted && planter?.hasMore == true
             if isPlanting {
                 plant(now)
                 sendLanes(now, all: true)
             }
-            let open = outstanding + queriesInFlight
+            let open = tally.outstanding + queriesInFlight
             reportWait(
                 "waiting up to \(seconds) s for \(open) more outcomes; Ctrl-C ends the wait", ifLonger: since, now)
             if now >= nextReport { report(now) }
@@ -182,7 +179,7 @@ final class LoadEngine: ClientDriverOwner {
         nextStopCheck = now + .milliseconds(100)
         guard configuration.stops() > stops else { return false }
         stops += 1
-        statistics.interrupted = true
+        tally.statistics.interrupted = true
         schedule.stop()
         return true
     }
@@ -191,7 +188,7 @@ final class LoadEngine: ClientDriverOwner {
         phase = .running
         start = now
         nextReport = now + intervalSpan
-        statistics.begin(now: now, elapsed: 0, processes: configuration.processes)
+        tally.statistics.begin(now: now, elapsed: 0, processes: configuration.processes)
         if warmUp == 0 { measure(now) }
         produce(now)
     }
@@ -202,7 +199,7 @@ final class LoadEngine: ClientDriverOwner {
             // End the current interval, because it still belongs to the warm-up.
             report(now)
             nextReport = now + intervalSpan
-            statistics.begin(now: now, elapsed: (now - start).nanoseconds, processes: configuration.processes)
+            tally.statistics.begin(now: now, elapsed: (now - start).nanoseconds, processes: configuration.processes)
         }
         isWarm = true
         payers?.begin()
@@ -222,14 +219,14 @@ final class LoadEngine: ClientDriverOwner {
                 skip(time, elapsed)
                 continue
             case .at(let time): intended = time
-            case .unlimited where outstanding < paymentsInFlight && hasRoom: intended = elapsed
+            case .unlimited where tally.outstanding < min(paymentsInFlight, largestOutstanding): intended = elapsed
             case .unlimited, .none:
                 sendLanes(now, all: false)
                 return
             case .ended:
                 sendLanes(now, all: true)
                 phase = .draining(since: now)
-                statistics.planEnded(elapsed, processes: configuration.processes)
+                tally.statistics.planEnded(elapsed, processes: configuration.processes)
                 configuration.phase(.draining)
                 return
             }
@@ -242,13 +239,10 @@ final class LoadEngine: ClientDriverOwner {
     /// Counts a payment without making it. The shards take turns.
     private func skip(_ intended: UInt64, _ elapsed: UInt64) {
         schedule.taken()
-        statistics.counts.offered += 1
-        let shard = 1 + Int(statistics.counts.offered) % configuration.topology.shardCount
-        count(generator.instruction, isSent: false, to: shard, intended, elapsed)
+        tally.statistics.counts.offered += 1
+        let shard = 1 + Int(tally.statistics.counts.offered) % configuration.topology.shardCount
+        tally.count(generator.instruction, isSent: false, to: shard, intended, elapsed)
     }
-
-    /// The client limits only the requests without a reply. A payment that waits for its bank has had its reply.
-    private var hasRoom: Bool { !banksAuthorise || outstanding < configuration.maximumPending }
 
     @inline(__always)
     private func make(_ intended: UInt64, _ elapsed: UInt64, _ now: MonotonicTime) {
@@ -264,7 +258,7 @@ final class LoadEngine: ClientDriverOwner {
     private func payFromAbroad(_ now: MonotonicTime) {
         let elapsed = (now - start).nanoseconds
         guard case .running = phase,
-            let next = visitors?.next(offered: statistics.counts.offered, at: elapsed, from: &generator)
+            let next = visitors?.next(offered: tally.statistics.counts.offered, at: elapsed, from: &generator)
         else { return }
         schedule.taken()
         pay(next.payment, identity: next.identity, elapsed, elapsed, now)
@@ -272,7 +266,7 @@ final class LoadEngine: ClientDriverOwner {
 
     private func plant(_ now: MonotonicTime) {
         let elapsed = (now - start).nanoseconds
-        while !statistics.interrupted, let next = planter?.next(at: elapsed, from: &generator) {
+        while !tally.statistics.interrupted, let next = planter?.next(at: elapsed, from: &generator) {
             pay(next.payment, identity: next.identity, elapsed, elapsed, now)
         }
     }
@@ -280,35 +274,16 @@ final class LoadEngine: ClientDriverOwner {
     /// Sends a payment, or puts it into a request that is not full yet.
     @inline(__always)
     func pay(_ payment: Instruction, identity: Int, _ intended: UInt64, _ elapsed: UInt64, _ now: MonotonicTime) {
-        statistics.counts.offered += 1
-        if elapsed - intended > LoadConfiguration.lateNanoseconds { statistics.counts.late += 1 }
+        let hasRoom = tally.offered(intended, elapsed) < largestOutstanding
         let shard = configuration.topology.slots.route(payment.id)
-        guard hasRoom else { return count(payment, isSent: false, to: Int(shard.rawValue), intended, elapsed) }
+        guard hasRoom else { return tally.count(payment, isSent: false, to: Int(shard.rawValue), intended, elapsed) }
         if configuration.batch == 1 {
             let isSent = driver.submit(payment, identity: identity, deadline: now + timeout, token: intended, now: now)
-            count(payment, isSent: isSent, to: Int(shard.rawValue), intended, elapsed)
+            tally.count(payment, isSent: isSent, to: Int(shard.rawValue), intended, elapsed)
         } else {
             let full = lanes.add(payment, identity: identity, shard: shard, intended, opened: elapsed)
             if let full { send(full, now) }
         }
-    }
-
-    /// Counts a payment that was offered. If the load has subscribed, notes it too: its outcome may come that way.
-    @inline(__always)
-    private func count(_ payment: Instruction, isSent: Bool, to shard: Int, _ intended: UInt64, _ elapsed: UInt64) {
-        guard isSent else {
-            statistics.counts.notSent += 1
-            return statistics.service.notSent(to: shard, intended: intended, at: elapsed)
-        }
-        outstanding += 1
-        let bank = banksAuthorise ? payment.authoriser : nil
-        let isBankTouched =
-            banksAuthorise
-            && openPayments.add(
-                payment.id, intended: intended, sent: elapsed, authoriser: bank,
-                isBankTouched: statistics.service.excuses.touches(bank))
-        let open = OpenPayment(intended: intended, isBankTouched: isBankTouched)
-        statistics.sent(open, needsAuthorisation: bank != nil, shard: shard, elapsed: elapsed)
     }
 
     private func query(_ id: TransactionID, identity: Int, _ now: MonotonicTime) {
@@ -332,14 +307,10 @@ final class LoadEngine: ClientDriverOwner {
     private func send(_ lane: Int, _ now: MonotonicTime) {
         let batch = lanes.take(lane)
         if schedule.isUnlimited { lanes.restamp(batch, (now - start).nanoseconds) }
-        let records = lanes.batches[batch].instructions
         let taken = driver.submit(
-            records, identity: lanes.identity(lane), deadline: now + timeout, token: UInt64(batch), now: now)
-        let shard = lanes.shard(lane)
-        let elapsed = (now - start).nanoseconds
-        for (position, intended) in lanes.batches[batch].intended.enumerated() {
-            count(records[position], isSent: position < taken, to: shard, intended, elapsed)
-        }
+            lanes.batches[batch].instructions, identity: lanes.identity(lane), deadline: now + timeout,
+            token: UInt64(batch), now: now)
+        tally.count(lanes.batches[batch], taken: taken, to: lanes.shard(lane), (now - start).nanoseconds)
         lanes.sent(batch, taken: taken)
     }
 }

@@ -116,16 +116,6 @@ struct LoadStatistics {
     @inline(__always)
     func measures(_ intended: UInt64) -> Bool { intended >= from }
 
-    /// Counts a payment that the client has taken. `elapsed` is in nanoseconds from the start.
-    @inline(__always)
-    mutating func sent(_ payment: OpenPayment, needsAuthorisation: Bool, shard: Int, elapsed: UInt64) {
-        if measures(payment.intended) {
-            counts.sent += 1
-            if needsAuthorisation { counts.withAuthorisation += 1 }
-        }
-        if !payment.isBankTouched { service.outages.offered(to: shard, at: elapsed) }
-    }
-
     /// Counts the end of a payment. `elapsed` is in nanoseconds from the start.
     @inline(__always)
     mutating func ended(

@@ -61,6 +61,26 @@ struct ReservationTests {
         #expect(driver.ledger.reservationCount == 0)
     }
 
+    @Test("is found after thousands of later reservations have used the rows and buckets of the table")
+    func longLived() {
+        let driver = Self.driver(reservations: 64)
+        var random = SeededRandom(seed: 5)
+        var open: [Instruction] = []
+        driver.decide(request, at: noon)
+        for sequence in 2...3_000 as ClosedRange<UInt64> {
+            open.append(payment(3, 4, 1, sequence: sequence).withAuthorisation())
+            #expect(driver.decide(open[open.count - 1], at: noon).outcome == .reserved)
+            while open.count > 15 || !open.isEmpty && random.below(2) == 0 {
+                let ended = open.remove(at: Int(random.below(UInt64(open.count))))
+                #expect(driver.decide(ended.rejecting(.debitDeclined), at: noon).outcome == .debitDeclined)
+                #expect(!driver.ledger.isReserved(ended.id))
+            }
+        }
+        #expect(driver.ledger.reservationCount == open.count + 1)
+        #expect(open.allSatisfy { driver.ledger.isReserved($0.id) })
+        #expect(driver.decide(request.accepting, at: noon).outcome == .accepted && driver.money(2) == [1_300, 0])
+    }
+
     @Test("can be made void")
     func void() {
         driver.decide(request, at: noon)

@@ -383,6 +383,27 @@ import Testing
         #expect(harness.events.records(written).map(\.instruction) == [instruction(4)])
     }
 
+    @Test func newEntriesNeedNoReadWhilePaymentsAreBeingRead() {
+        let harness = LogHarness.fresh()
+        var reads = 0
+        harness.disk.fault = {
+            if case .read = $0 { reads += 1 }
+            return nil
+        }
+        func write(_ numbers: ClosedRange<UInt64>) {
+            harness.write { $0.append(numbers.map { ledgerEntry($0 + 1, 1, records: 5, ordinal: $0 * 5) }, shard: one) }
+        }
+        write(0...0)
+        #expect(harness.record(one, 2)?.instruction == instruction(2) && reads == 1)
+        // Eight entries are kept after a read.
+        write(1...9)
+        for ordinal in 5..<45 as Range<UInt64> {
+            #expect(harness.record(one, ordinal)?.instruction == instruction(ordinal))
+        }
+        #expect(reads == 1)
+        #expect(harness.record(one, 45)?.instruction == instruction(45) && reads == 2)
+    }
+
     @Test func anEntryIsReadOnceForAllWhoWantItsPayments() throws {
         let harness = LogHarness.fresh()
         harness.write { $0.append((0..<10).map { ledgerEntry($0 + 1, 1, records: 5, ordinal: $0 * 5) }, shard: one) }

@@ -3,15 +3,15 @@ import SuanpanClearingModel
 
 /// Computes the index keys of the next records, and brings into the CPU cache what these records will need.
 ///
-///     records ahead      20          12             8              5                3
+///     records ahead      20          15             8              5                3
 ///     prefetched       record ─► directory ─► index lines ─► overflow lines ─► reservation
 ///                                participant ─► account
 ///
 /// Most of this comes from main memory, and each step needs an address that the step before has fetched. The steps run
-/// between the decisions, so the processor works while it waits. Many prefetches in a row would make it wait.
+/// between the decisions, so the processor works while it waits.
 struct LookAhead {
     /// Call `advance` for so many slots before the first record.
-    static var distance: Int { 12 }
+    static var distance: Int { 15 }
     /// The size of the ring `keys`: a power of two above `distance`.
     static var keyCount: Int { 16 }
 
@@ -37,8 +37,12 @@ struct LookAhead {
             suanpan_prefetch(index.entry(self[slot].fingerprint))
             context.ids.prefetch(UInt64(id.debtor.rawValue))
         }
+        // A prefetch waits for the translation of its address, and these pages are seldom in the TLB.
+        // So four of them wait together.
+        if (slot &- range.lowerBound) & 3 == 0 {
+            for slot in (slot &+ 8..<slot &+ 12).clamped(to: range) { index.prefetch(self[slot].fingerprint) }
+        }
         if case let slot = slot &+ 8, range.contains(slot) {
-            index.prefetch(self[slot].fingerprint)
             prefetchAccounts(of: RecordView(slot, of: records), context)
         }
         if case let slot = slot &+ 5, range.contains(slot) { index.prefetchOverflow(self[slot].fingerprint) }
