@@ -27,7 +27,7 @@ verify: ## all checks of CI, or one slice of them: SLICE=gateway
 sim: ## 200 simulated worlds, or ARGUMENTS="--seed 7 --verbose"
 	@scripts/sim.sh $(ARGUMENTS)
 
-microbench: ## instructions per payment, against their limits
+microbench: ## instructions and copied bytes per payment, against their budgets
 	@scripts/microbench.sh
 
 lint: ## checks formatting, mutations, workflow and chart

@@ -17,11 +17,16 @@ mkdir -p "$work"
 export XDG_STATE_HOME=$work/state SUANPAN_DIR=$work/cluster
 trap '"$old" cluster down >/dev/null 2>&1 || true' EXIT
 
-# The nodes $1 get the new program. Then the program $2 runs a load, kills each node, and audits all logs.
+# Node $1 gets the new program. Then the program $2 runs a load, kills each node, and audits all logs.
 run() {
     "$old" cluster restart "$1" --program "$new"
     "$old" cluster status --wait 60s
     "$2" chaos run "$work/kills.yaml" --dir "$SUANPAN_DIR" --out "$work/run-$1" --unlimited
+    python3 - "$work/run-$1/run.json" <<'END' || fail "not every node has led a shard"
+import json, sys
+leaders = {span["value"] for span in json.load(open(sys.argv[1]))["runs"][0]["leaderSpans"]}
+sys.exit(not {"1", "2", "3"} <= leaders)
+END
     "$old" cluster status --wait 60s
 }
 
@@ -30,9 +35,10 @@ version: 1
 name: mixed
 load: {rate: $rate, mix: clearing, batch: 1}
 faults:
-  - {at: 5s, kill: "node:1", for: 2s}
-  - {after: 1, wait: 2s, kill: "node:2", for: 2s}
-  - {after: 2, wait: 2s, kill: "node:3", for: 2s}
+  - {at: 5s, kill: 1, for: 2s}
+  - {after: 1, wait: 2s, kill: 2, for: 2s}
+  - {after: 2, wait: 2s, kill: 3, for: 2s}
+  - {after: 3, wait: 2s, kill: 1, for: 2s}
 END
 "$old" cluster up --detach --nodes 3 --shards 6 --gateways 0 >/dev/null
 run 1 "$old"

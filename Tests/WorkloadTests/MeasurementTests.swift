@@ -147,9 +147,9 @@ struct MeasurementTests {
     func numbers() throws {
         var random = SeededRandom(seed: 1)
         let powers = sequence(first: UInt64(1)) { $0 < .max / 10 ? $0 * 10 : nil }
-        let numbers =
-            powers.flatMap { [$0 - 1, $0] } + [.max] + (0..<10_000).map { $0 * 10_001 }
-            + (0..<15_000).map { random.next() >> ($0 % 64) }
+        var numbers: [UInt64] = [.max]
+        for power in powers { numbers += [power - 1, power] }
+        for step in 0..<15_000 as Range<UInt64> { numbers += [step * 10_001, random.next() >> (step % 64)] }
         let path = "/tmp/suanpan-numbers-\(getpid()).journal"
         defer { unlink(path) }
         let journal = try FeedJournal(path: path)

@@ -57,7 +57,7 @@ extension ClearingNode {
                 \.iterationTime.count),
             Meter(
                 "suanpan_loop_longest_iteration_seconds",
-                "CPU time of the longest loop iteration in the last one to two minutes."
+                "CPU time of the longest loop iteration in the last one to two minutes, or up to 1 ms more."
             ) { $0.longestIteration.span.milliseconds / 1e3 },
 
             // Clients

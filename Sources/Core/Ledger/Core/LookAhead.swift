@@ -3,24 +3,25 @@ import SuanpanClearingModel
 
 /// Computes the index keys of the next records, and brings into the CPU cache what these records will need.
 ///
-///     records ahead      20          15             8              5                3
+///     groups ahead       5           4              3               2                 1
 ///     prefetched       record ─► directory ─► index lines ─► overflow lines ─► reservation
 ///                                participant ─► account
 ///
 /// Most of this comes from main memory, and each step needs an address that the step before has fetched. The steps run
 /// between the decisions, so the processor works while it waits.
 struct LookAhead {
-    /// Call `advance` for so many slots before the first record.
-    static var distance: Int { 15 }
-    /// The size of the ring `keys`: a power of two above `distance`.
-    static var keyCount: Int { 16 }
+    /// Each step takes so many records. A prefetch waits for the translation of its address, and pages of the index
+    /// are seldom in the TLB. So several should wait together.
+    static var group: Int { 8 }
+    /// The size of the ring `keys`: a power of two that has room for five groups.
+    static var keyCount: Int { 64 }
 
     let records: UnsafeRawPointer
     let range: Range<Int>
     let keys: UnsafeMutablePointer<IndexKey>
     let index: IndexPartition.Reader
 
-    /// The key of a record, from the present slot to `distance` slots ahead.
+    /// The key of a record, from the present slot to four groups ahead.
     @inline(__always)
     subscript(slot: Int) -> IndexKey {
         get { keys[slot & (Self.keyCount - 1)] }
@@ -30,23 +31,32 @@ struct LookAhead {
     /// Call it for each slot in turn, before its record is decided.
     @inline(__always)
     func advance(to slot: Int, _ context: RecordContext, _ reservations: ReservationTable) {
-        RecordView(slot &+ 20, of: records).prefetch()
-        if case let slot = slot &+ Self.distance, range.contains(slot) {
+        guard (slot &- range.lowerBound) % Self.group == 0 else { return }
+        if slot == range.lowerBound {
+            for before in -4..<0 { step(from: slot + before * Self.group, context, reservations) }
+        }
+        step(from: slot, context, reservations)
+    }
+
+    private func step(from first: Int, _ context: RecordContext, _ reservations: ReservationTable) {
+        @inline(__always)
+        func slots(ahead groups: Int) -> Range<Int> {
+            (first + groups * Self.group..<first + (groups + 1) * Self.group).clamped(to: range)
+        }
+        let index = index
+        for slot in slots(ahead: 4) {
+            RecordView(slot &+ Self.group, of: records).prefetch()
             let id = RecordView(slot, of: records).id
-            self[slot] = context.fingerprint.key(id)
-            suanpan_prefetch(index.entry(self[slot].fingerprint))
+            let key = context.fingerprint.key(id)
+            self[slot] = key
+            suanpan_prefetch(index.entry(key.fingerprint))
             context.ids.prefetch(UInt64(id.debtor.rawValue))
         }
-        // A prefetch waits for the translation of its address, and these pages are seldom in the TLB.
-        // So four of them wait together.
-        if (slot &- range.lowerBound) & 3 == 0 {
-            for slot in (slot &+ 8..<slot &+ 12).clamped(to: range) { index.prefetch(self[slot].fingerprint) }
-        }
-        if case let slot = slot &+ 8, range.contains(slot) {
-            prefetchAccounts(of: RecordView(slot, of: records), context)
-        }
-        if case let slot = slot &+ 5, range.contains(slot) { index.prefetchOverflow(self[slot].fingerprint) }
-        if case let slot = slot &+ 3, range.contains(slot), RecordView(slot, of: records).act == .accept {
+        for slot in slots(ahead: 3) { index.prefetch(self[slot].fingerprint) }
+        for slot in slots(ahead: 2) { index.prefetchOverflow(self[slot].fingerprint) }
+        guard reservations.count > 0 else { return }
+        for slot in slots(ahead: 3) { prefetchAccounts(of: RecordView(slot, of: records), context) }
+        for slot in slots(ahead: 1) where RecordView(slot, of: records).act == .accept {
             if let found = index.probe(self[slot]) { reservations.prefetch(found.pointee.ordinal) }
         }
     }

@@ -76,10 +76,6 @@ extension ShardLedger {
         let finalSlots = scratch.finalSlots
         var finalCount = 0
         let lookAhead = LookAhead(records: records, range: range, keys: scratch.keys, index: reader)
-        for slot in range.lowerBound - LookAhead.distance..<range.lowerBound {
-            lookAhead.advance(to: slot, context, reservations)
-        }
-
         var hash = runningHash
         var slot = range.lowerBound
         while slot < range.upperBound {
@@ -90,7 +86,6 @@ extension ShardLedger {
             // The row of the record's business day; −1 = the day is not open.
             var row = dayCount &- 1
             while row >= 0, days[row].day != record.id.day.rawValue { row &-= 1 }
-            if row >= 0 { days[row].ceilings.prefetch(record.id) }
             let fact = slot == facts.nextRecord ? facts.take() : Fact.none
             let decision = decisions + slot
             decision.pointee = template

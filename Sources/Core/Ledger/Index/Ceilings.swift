@@ -1,4 +1,3 @@
-import CSuanpanPrefetch
 import SuanpanClearingModel
 
 /// For one business day, the highest sequences that have a final slot. An id above its ceiling is new, so a leader need
@@ -21,9 +20,6 @@ final class Ceilings {
             let place = UInt64(id.instructing.direct.rawValue) &* factor &+ sender >> 5
             return base + Int(truncatingIfNeeded: place.multipliedFullWidth(by: count).high)
         }
-
-        @inline(__always)
-        func prefetch(_ id: TransactionID) { suanpan_prefetch(cell(id)) }
 
         @inline(__always)
         func raise(to id: TransactionID) {
