@@ -40,6 +40,7 @@ while read -r name instruction_budget byte_budget; do
         # DHAT counts the whole process.
         all=$(copied_bytes "$name")
         prepared=$(copied_bytes --prepare "$name")
+        [ "$all" -gt "$prepared" ] || { echo "microbench: no copy was counted for $name" >&2; exit 1; }
         compare $(((all - prepared) / payments)) "$byte_budget"
     fi
     echo

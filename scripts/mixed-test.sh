@@ -9,6 +9,7 @@ fail() { echo "mixed: $*" >&2; exit 1; }
 [[ -x ${1:-} && -x ${2:-} ]] || fail "name two builds of suanpan: $0 OLD NEW [RATE]"
 old=$(realpath "$1")
 new=$(realpath "$2")
+! cmp --silent "$old" "$new" || fail "the two programs are the same"
 rate=${3:-20000}
 cd "$(dirname "$0")/.."
 work=$PWD/.build/mixed
@@ -44,7 +45,24 @@ END
 run 1 "$old"
 run 2 "$new"
 run 3 "$old"
-! grep -E 'state_mismatch|entries_mismatch|replica_halted|credits_halted' "$SUANPAN_DIR"/node-*/node.log* || fail "the replicas differ"
+logs=$(cat "$SUANPAN_DIR"/node-{1,2,3}/node.log*)
+! grep -E 'state_mismatch|entries_mismatch|replica_halted|credits_halted' <<<"$logs" || fail "the replicas differ"
 "$old" cluster down >/dev/null
 "$old" audit
+
+# Only a run with its own cluster also checks notifications, the banks' books and settlements.
+unset SUANPAN_DIR
+trap - EXIT
+cat >"$work/books.yaml" <<END
+version: 1
+name: mixed-books
+cluster: {nodes: 3, shards: 6}
+load: {rate: $rate}
+faults:
+  - {at: 5s, restart: {node: "1,2", program: "$new"}}
+  - {after: 1, wait: 2s, kill: 3, for: 2s}
+  - {after: 2, wait: 2s, kill: 1, for: 2s}
+  - {after: 3, wait: 2s, kill: 2, for: 2s}
+END
+"$old" chaos run "$work/books.yaml" --out "$work/books" --unlimited
 rm -rf "$work"

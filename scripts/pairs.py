@@ -24,8 +24,8 @@ def children_cpu_seconds():
     return usage.ru_utime + usage.ru_stime
 
 
-def run(program, command):
-    """Returns the figures of one run. A run that misses a limit of its scenario has figures too, and says so."""
+def run(program, command, failed):
+    """Returns the figures of one run. A run that misses a limit of its scenario has figures too."""
     with tempfile.TemporaryDirectory(prefix="pairs-", dir=os.getcwd()) as folder:
         before = children_cpu_seconds()
         ended = subprocess.run(
@@ -36,12 +36,15 @@ def run(program, command):
             output = json.loads(ended.stdout)
             if "directory" in output:
                 output = json.loads(Path(folder, output["directory"], "run.json").read_text())
-            record = output["runs"][0]
+            [record] = output["runs"]
         except (ValueError, LookupError, OSError):
-            sys.exit(f"pairs: {program} has left no record of a run:\n{ended.stderr}")
+            sys.exit(f"pairs: {program} has left no record of exactly one run:\n{ended.stderr}")
     if ended.returncode != 0:
-        print(f"pairs: {program} ended with exit code {ended.returncode}", file=sys.stderr)
+        print(f"pairs: {program} ended with exit code {ended.returncode}:\n{ended.stderr}", file=sys.stderr)
+        failed.append(program)
     load = record["load"]
+    if load["accepted"] == 0:
+        sys.exit(f"pairs: {program} has accepted no payment")
     processes = record["processes"]
     nodes = [use for name, use in processes.items() if name.startswith("node-")]
 
@@ -74,18 +77,20 @@ def main():
             parser.error(f"{program} is no program")
     command = [os.path.abspath(word) if os.path.isfile(word) else word for word in options.command]
 
-    old, new = [], []
+    old, new, failed = [], [], []
     for pair in range(options.pairs):
         print(f"pair {pair + 1} of {options.pairs}", file=sys.stderr)
         turns = [(options.old, old), (options.new, new)]
         for program, results in turns if pair % 2 == 0 else reversed(turns):
-            results.append(run(program, command))
+            results.append(run(program, command, failed))
 
     print(f"{'':24}{'old':>12}{'new':>12}{'new / old':>11}  range")
     for name in old[0]:
         ratios = [after[name] / before[name] for before, after in zip(old, new)]
         medians = "".join(f"{statistics.median(one[name] for one in results):12,.1f}" for results in (old, new))
         print(f"{name:24}{medians}{statistics.median(ratios):11.2f}  {min(ratios):.2f} to {max(ratios):.2f}")
+    if failed:
+        sys.exit(f"pairs: {failed.count(options.old)} old and {failed.count(options.new)} new runs have failed")
 
 
 if __name__ == "__main__":

@@ -32,9 +32,10 @@ struct SingleSubmitTests {
         }
         let client = scenario.client
         try cluster.require(client.decisions.count + client.refusals.count == 400)
-        return (1...400).map { request in
-            client.refusals[request].map { "\($0.code) \($0.record ?? -1)" }
-                ?? client.decisions[request]!.map { "\($0.outcomeName) \($0.statusCode) \($0.slot)" }.joined()
+        return (1...400).map { (request: UInt64) -> String in
+            if let refusal = client.refusals[request] { return "\(refusal.code) \(refusal.record ?? -1)" }
+            let decisions: [Decision] = client.decisions[request] ?? []
+            return decisions.map { "\(Outcome.name(of: $0.outcomeCode)) \($0.statusCode) \($0.slot)" }.joined()
         }
     }
 

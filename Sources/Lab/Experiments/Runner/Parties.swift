@@ -144,9 +144,9 @@ final class Parties {
         await gateways?.stop()
         streams = []
         for client in clients { client.close() }
-        bookkeeper?.abandon()
         // If this fails, the supervisor has ended, and its children with it.
         for name in children { try? await testbed.supervisor.stop(name) }
+        bookkeeper?.abandon()
     }
 }
 
