@@ -3,7 +3,7 @@
 
 Throughput and latency while a city loses power and returns:
 
-    suanpan chaos run city-returns-at-peak --out city
+    suanpan chaos run cluster/scenarios/demo/2-midnight.yaml --out city
     scripts/charts.py city city/run.json > docs/images/city-failure.svg
 
 Served load and latency against the offered load. It measures them first, which takes five minutes:

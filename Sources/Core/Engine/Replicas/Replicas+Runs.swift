@@ -23,7 +23,7 @@ extension Replicas {
     private static let itemsPerTick = 16_384
     private static let itemsPerRecord = 8
 
-    /// Lets a shard's sorted runs follow its ledger. Call it in every tick, and when the ledger has other memtables.
+    /// Lets a shard's sorted runs follow its ledger. Call it in every tick, and after the ledger has changed.
     func updateRuns(of shard: ClearingShard) {
         guard !shard.group.lacksState else { return }
         let group = shard.group
