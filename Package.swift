@@ -121,8 +121,7 @@ let sources: [Target] = [
         "SystemPackage"),
     library(
         "Lab/Workload", imports: "CPlatform", "CPrefetch", "ClearingModel", "ClientCore", "CommandSupport",
-        "SuanpanClient", "Text",
-        "Wire", "DequeModule", "Histogram", "NIOCore", "NIOPosix"),
+        "SuanpanClient", "Text", "Wire", "DequeModule", "Histogram", "NIOCore", "NIOPosix"),
     library(
         "Lab/SimulatedBanks", imports: "ClearingModel", "ClientCore", "CommandSupport", "SuanpanClient", "TestAccounts",
         "Text", "Wire", "Workload", "DequeModule", "NIOCore", "NIOPosix"),
