@@ -228,7 +228,7 @@ let tests: [Target] = [
     test("WireTests", imports: "CChecksum", "ClearingModel", "Wire"),
     test(
         "WorkloadTests", imports: "ClearingModel", "ClientCore", "CommandSupport", "SimulatedBanks", "SuanpanClient",
-        "TLS", "TestKit", "Text", "ToolTestKit", "Wire", "Workload", "Workspace", "NIOCore", "NIOPosix"),
+        "TLS", "TestKit", "Text", "ToolTestKit", "Wire", "Workload", "Workspace", "Histogram", "NIOCore", "NIOPosix"),
 ]
 
 // MARK: - The package

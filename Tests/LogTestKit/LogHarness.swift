@@ -21,12 +21,14 @@ package final class LogHarness {
 
     package init(
         seed: UInt64 = 1, segmentBytes: Int = 256 << 10, cluster: ClusterID = LogHarness.cluster,
-        me: ReplicaID = LogHarness.me, shards: [ShardID] = LogHarness.shards, disk: MemoryDisk = MemoryDisk()
+        me: ReplicaID = LogHarness.me, shards: [ShardID] = LogHarness.shards, disk: MemoryDisk = MemoryDisk(),
+        secondBatchBytes: Int = 0
     ) {
         self.disk = disk
         var options = NodeLog.Options()
         options.segmentBytes = segmentBytes
         options.batchBytes = 64 << 10
+        options.secondBatchBytes = secondBatchBytes
         options.diskReserveBytes = 1 << 20
         options.freeSpaceIntervalBytes = 128 << 10
         options.recentTables = 1
@@ -40,7 +42,7 @@ package final class LogHarness {
     package func copy() -> LogHarness {
         LogHarness(
             segmentBytes: log.options.segmentBytes, cluster: log.cluster, me: log.me, shards: log.shards,
-            disk: disk.copy())
+            disk: disk.copy(), secondBatchBytes: log.options.secondBatchBytes)
     }
 
     package var isIdle: Bool { ops.isEmpty && lanes[0].isEmpty && lanes[1].isEmpty }

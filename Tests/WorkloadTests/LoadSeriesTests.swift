@@ -1,3 +1,5 @@
+import Histogram
+import SuanpanClearingModel
 import SuanpanWorkload
 import Testing
 
@@ -17,6 +19,22 @@ struct LoadSeriesTests {
             change(number, &tenth)
             return tenth
         }
+    }
+
+    @Test(arguments: [1, 2, 99, 100, 101, 5_000])
+    func theLatenciesOfATenthAreThoseOfItsSortedPayments(count: Int) {
+        var random = SeededRandom(seed: UInt64(count))
+        // Whole milliseconds, so that no bucket of the histogram lies on both sides of the limit.
+        let sorted = (0..<count).map { _ in 1 + random.below(400) }.sorted()
+        var histogram = Histogram<UInt64>(highestTrackableValue: 1_000_000, numberOfSignificantValueDigits: .three)
+        for milliseconds in sorted { histogram.record(milliseconds * 1_000) }
+        var tenth = LoadInterval()
+        tenth.setLatencies(histogram, slowMs: 250.5)
+        for (found, percent) in [(tenth.p50Ms, 50), (tenth.p99Ms, 99), (tenth.maxMs, 100)] {
+            let exact = Double(sorted[(count * percent + 99) / 100 - 1])
+            #expect(abs(found - exact) <= exact / 1_000, "p\(percent)")
+        }
+        #expect(Int(tenth.slow) == sorted.count { $0 > 250 })
     }
 
     @Test func growthThatMayBeChanceIsNone() {

@@ -30,6 +30,9 @@ package struct NodeLog {
         package var segmentBytes = Limits.segmentBytes
         /// The largest size of a write batch. Only a batch with a single new log record may be larger.
         package var batchBytes = 4 << 20
+        /// While a write batch is in flight, a second one needs this many bytes. Fewer bytes wait for the first batch,
+        /// and share their sync with the records that arrive meanwhile.
+        package var secondBatchBytes = 64 << 10
         package var diskReserveBytes = Limits.diskReserveBytes
         /// The log queries the free space each time it has written this many bytes.
         package var freeSpaceIntervalBytes = 16 << 20
@@ -90,13 +93,16 @@ package struct NodeLog {
         logs = shards.map { ShardLog(ShardReplay($0, cluster: cluster)) }
     }
 
+    // The engine reads the next three values in every round. Their getters are `mutating` only to avoid a copy: a
+    // getter that is called through a property of a class first copies the whole log.
+
     /// The size of all log records that are not durable yet, including the staged records. The owner keeps this size
     /// below `Limits.maximumUnsyncedBytes`.
-    package var unsyncedBytes: Int { staged.bytes + batches.bytes }
+    package var unsyncedBytes: Int { mutating get { staged.bytes + batches.bytes } }
     /// The newest log record that was appended.
-    package var appendedThrough: LogSequence { staged.through }
+    package var appendedThrough: LogSequence { mutating get { staged.through } }
     /// The newest log record that is durable.
-    package var syncedThrough: LogSequence { batches.durableThrough }
+    package var syncedThrough: LogSequence { mutating get { batches.durableThrough } }
     /// The address of the next batch.
     package var lastAddress: LogAddress { active.address }
     /// The end of the last durable batch. On one disk it never goes back, unless the disk is damaged.

@@ -91,6 +91,7 @@ extension WireReader: FieldCoder {
     @inlinable
     public mutating func values<V: WireValue>(_ values: inout [V], count: Int) throws(WireError) {
         values = []
+        guard count > 0 else { return }
         // Every value has at least one byte, so a wrong count cannot reserve much memory.
         values.reserveCapacity(min(count, left))
         for _ in 0..<count { values.append(try V(decoding: &self)) }
@@ -173,12 +174,13 @@ extension FieldCoder {
     }
 
     /// The number of ids, with the width of `T`, and then the ids.
+    @inlinable
     public mutating func ids<I: Identifier, T: FixedWidthInteger & BitwiseCopyable>(
         _ ids: inout [I], countAs _: T.Type = UInt32.self, _ name: StaticString, atMost limit: Int
     ) throws(WireError) {
         var count = ids.count
         try self.count(&count, as: T.self, name, atMost: limit)
-        if isReading { ids = Array(repeating: .zero, count: count) }
+        if isReading { ids = count == 0 ? [] : Array(repeating: .zero, count: count) }
         for position in ids.indices { try field(&ids[position]) }
     }
 }

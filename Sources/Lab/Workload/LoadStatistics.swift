@@ -249,7 +249,7 @@ struct LoadStatistics {
 
 extension LoadInterval {
     /// Reads the histogram in one pass. Its own queries are not specialised, and too slow for ten reports a second.
-    mutating func setLatencies(_ microseconds: Histogram<UInt64>, slowMs: Double) {
+    package mutating func setLatencies(_ microseconds: Histogram<UInt64>, slowMs: Double) {
         let count = microseconds.totalCount
         guard count > 0 else { return }
         maxMs = Double(microseconds.max) / 1_000

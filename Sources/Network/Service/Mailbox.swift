@@ -2,16 +2,19 @@ import Glibc
 import Synchronization
 
 /// Passes batches from one thread to another. Each batch costs one lock and at most one wake-up, whatever its size.
+///
+/// Every write of the log passes a mailbox. `post` and `take` are inlinable, so that they are specialised for it.
+@usableFromInline
 package final class Mailbox<Element: Sendable>: Sendable {
-    private struct State {
-        var items: [Element] = []
-        var isClosed = false
-        var isSleeping = false
+    @usableFromInline struct State {
+        @usableFromInline var items: [Element] = []
+        @usableFromInline var isClosed = false
+        @usableFromInline var isSleeping = false
     }
 
-    private let state = Mutex(State())
+    @usableFromInline let state = Mutex(State())
     /// Safe without isolation: the semaphore is initialised once, never replaced, and several threads may use it.
-    private nonisolated(unsafe) let semaphore: UnsafeMutablePointer<sem_t>
+    @usableFromInline nonisolated(unsafe) let semaphore: UnsafeMutablePointer<sem_t>
 
     package init() {
         semaphore = .allocate(capacity: 1)
@@ -25,6 +28,7 @@ package final class Mailbox<Element: Sendable>: Sendable {
     }
 
     /// Appends a batch. After `close` the batch is dropped.
+    @inlinable
     package func post(_ batch: [Element]) {
         guard !batch.isEmpty else { return }
         wake {
@@ -53,6 +57,7 @@ package final class Mailbox<Element: Sendable>: Sendable {
 
     /// Returns all waiting elements in order, and sleeps while there are none. Returns an empty batch if none came
     /// within `milliseconds`, and `nil` after the mailbox is closed and empty. Only one thread may call this.
+    @inlinable
     package func take(milliseconds: Int? = nil) -> [Element]? {
         let deadline = milliseconds.map(Self.deadline)
         while true {
@@ -72,8 +77,8 @@ package final class Mailbox<Element: Sendable>: Sendable {
         }
     }
 
-    @discardableResult
-    private func wake(_ change: (inout State) -> Bool) -> Bool {
+    @inlinable @discardableResult
+    func wake(_ change: (inout State) -> Bool) -> Bool {
         let (changed, wake) = state.withLock { state -> (Bool, Bool) in
             guard change(&state) else { return (false, false) }
             defer { state.isSleeping = false }
@@ -83,7 +88,8 @@ package final class Mailbox<Element: Sendable>: Sendable {
         return changed
     }
 
-    private static func deadline(_ milliseconds: Int) -> timespec {
+    @usableFromInline
+    static func deadline(_ milliseconds: Int) -> timespec {
         var now = timespec()
         clock_gettime(CLOCK_REALTIME, &now)
         let nanoseconds = now.tv_nsec + milliseconds % 1_000 * 1_000_000

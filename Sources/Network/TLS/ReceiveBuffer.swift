@@ -23,8 +23,7 @@ struct ReceiveBuffer: RecvByteBufferAllocator {
     func buffer(allocator: ByteBufferAllocator) -> ByteBuffer {
         if isFirst { return allocator.buffer(capacity: Self.firstBytes) }
         guard connection.value.mayReadMuch else { return allocator.buffer(capacity: TLSPieces.pieceBytes) }
-        var taken = shared.value
-        shared.value = ByteBuffer()
+        var taken = exchange(&shared.value, with: ByteBuffer())
         if taken.storageCapacity < Self.sharedBytes { return allocator.buffer(capacity: Self.sharedBytes) }
         taken.clear()
         return taken

@@ -73,6 +73,9 @@ package final class TLSSession {
 
     package var canSend: Bool { (state == .open || state == .inputEnded) && !outputEnded }
 
+    /// Lets OpenSSL keep its buffers, 34 KB. Otherwise it allocates one for each record.
+    func keepBuffers() { suanpan_keep_buffers(ssl) }
+
     /// Starts the handshake. A client writes its first message, a server writes nothing.
     package func start(into ciphertext: inout ByteBuffer) throws(TLSError) {
         try receive(UnsafeRawBufferPointer(start: nil, count: 0), into: &ciphertext) { _ in }
@@ -233,14 +236,16 @@ extension TLSSession {
         }
     }
 
-    /// Encrypts full TLS records directly from a large part, or collects small parts into one TLS record.
+    /// Encrypts full TLS records directly from a large part, or collects small parts into one TLS record. The last
+    /// part has nothing to be collected with.
     private func encryptSome(_ queue: inout PlaintextQueue) -> TLSError? {
         let record = TLSBuffers.recordBytes
         let room = transport.pointee.out_left
-        if queue.firstCount >= record {
+        if queue.firstCount >= min(record, queue.byteCount) {
             var failure: TLSError?
             queue.consumeFirst { part in
-                let count = min(part.count / record, max(room / (record + TLSBuffers.recordOverhead), 1)) * record
+                let records = min(part.count / record, max(room / (record + TLSBuffers.recordOverhead), 1))
+                let count = records == 0 ? part.count : records * record
                 failure = write(part.baseAddress!, count)
                 return count
             }

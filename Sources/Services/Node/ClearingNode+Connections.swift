@@ -46,6 +46,7 @@ extension ClearingNode: NodeStage {
         makeGate(for: id, to: authority.node)
         if authority.node != nil {
             connection.receiveLargePieces()
+            connection.keepBuffers()
         } else {
             // Raft limits how much is sent to another node. For a client that never reads, only this limits the queue.
             connection.queueLimit = Limits.connectionWindowBytes * 2

@@ -22,8 +22,8 @@ extension ClearingNode {
     }
 
     func followMap() {
-        guard followedMap != engine.map.number, !isLeaving else { return }
-        followedMap = engine.map.number
+        guard followedMap != engine.mapNumber, !isLeaving else { return }
+        followedMap = engine.mapNumber
         announced = announced.filter { engine.map.topology.node($0.key) == $0.value.mapped }
         let peers = peers
         connectionLimits.reserve(nodes: peers.count + 1)

@@ -187,7 +187,7 @@ struct DiskPerformer: ~Copyable {
         return found.sorted { $0.text < $1.text }.map(\.entry)
     }
 
-    private func check(_ code: Int32, _ what: String, _ name: FileName? = nil) throws(DiskError) {
-        if code != 0 { throw directory.error(code, what, name) }
+    private func check(_ code: Int32, _ what: @autoclosure () -> String, _ name: FileName? = nil) throws(DiskError) {
+        if code != 0 { throw directory.error(code, what(), name) }
     }
 }

@@ -62,7 +62,12 @@ package final class DiskThreads: Sendable {
 
     /// Passes operations to the threads. Each lane performs its operations in this order.
     package func submit(_ operations: [DiskOperation]) {
-        for (_, lane, jobs) in lanes { jobs.post(operations.compactMap { $0.lane == lane ? Job.operation($0) : nil }) }
+        for (_, lane, jobs) in lanes where operations.contains(where: { $0.lane == lane }) {
+            var batch: [Job] = []
+            batch.reserveCapacity(operations.count)
+            for operation in operations where operation.lane == lane { batch.append(.operation(operation)) }
+            jobs.post(batch)
+        }
     }
 
     /// Performs the waiting operations, delivers their results, and ends the threads. Call once, not from `deliver`.
@@ -84,6 +89,8 @@ package final class DiskThreads: Sendable {
         let clock = ProcessClock()
         while let batch = jobs.take() {
             var done = DiskBatch()
+            done.completions.reserveCapacity(batch.count)
+            done.timings.reserveCapacity(batch.count)
             var readBytes = 0
             var start = clock.monotonic
             for job in batch {

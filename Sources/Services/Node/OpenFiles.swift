@@ -29,9 +29,9 @@ struct OpenFiles: ~Copyable {
     @discardableResult
     mutating func descriptor(_ name: FileName, create: Bool = false) throws(DiskError) -> Int32 {
         uses += 1
-        if let entry = entries[name] {
-            entries[name]!.lastUse = uses
-            return entry.file
+        if let known = entries.index(forKey: name) {
+            entries.values[known].lastUse = uses
+            return entries.values[known].file
         }
         let file = openat(directory.descriptor, name.description, O_RDWR | O_CLOEXEC | (create ? O_CREAT : 0), 0o600)
         guard file >= 0 else { throw directory.error(errno, "cannot open", name) }
@@ -49,11 +49,10 @@ struct OpenFiles: ~Copyable {
     /// A second descriptor of the file, for direct writes of whole blocks. `nil` if the file system has no such writes.
     mutating func directDescriptor(_ name: FileName) throws(DiskError) -> Int32? {
         try descriptor(name)
-        if entries[name]!.direct == nil {
-            entries[name]!.direct = openat(
-                directory.descriptor, name.description, O_RDWR | O_CLOEXEC | suanpan_direct_io)
-        }
-        return entries[name]!.direct.flatMap { $0 < 0 ? nil : $0 }
+        if let direct = entries[name]!.direct { return direct < 0 ? nil : direct }
+        let direct = openat(directory.descriptor, name.description, O_RDWR | O_CLOEXEC | suanpan_direct_io)
+        entries[name]!.direct = direct
+        return direct < 0 ? nil : direct
     }
 
     /// The device refused a direct write, and wrote nothing. All later writes to this file use the page cache.

@@ -35,6 +35,8 @@ static inline void suanpan_context_set_modes(SSL_CTX *context) {
     SSL_CTX_set_options(context, SSL_OP_NO_TICKET);
 }
 
+static inline void suanpan_keep_buffers(SSL *ssl) { SSL_clear_mode(ssl, SSL_MODE_RELEASE_BUFFERS); }
+
 /// Frees what the peer's certificates contain. They have done their work when the handshake is over, and OpenSSL would
 /// keep 8 KB of them for each quiet connection. Its pointer to the first certificate stays valid. An empty certificate
 /// remains there, with this side's key, which is in memory anyway.

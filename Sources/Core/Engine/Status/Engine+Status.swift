@@ -218,6 +218,8 @@ extension Engine {
 
     package var me: ReplicaID { context.me }
     package var map: ClusterMap { context.map }
+    /// The number of `map`, without a copy of the map.
+    package var mapNumber: UInt64 { context.map.number }
     package var metrics: EngineMetrics { context.metrics }
     package var scrubber: Scrubber { replicas.scrubber }
     package var freeBytes: UInt64? { replicas.freeBytes }

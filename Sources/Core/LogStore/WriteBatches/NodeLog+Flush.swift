@@ -4,13 +4,14 @@ import SuanpanWire
 
 extension NodeLog {
     /// Closes a write batch with the staged log records, and emits the batch's write and sync. If two batches are
-    /// already in flight, the records wait until one of them is durable.
+    /// already in flight, the records wait until one of them is durable. Records of less than
+    /// `Options.secondBatchBytes` wait until none is in flight.
     ///
     /// Call this at the end of every iteration of the event loop. Then all records of the loop iteration share one
     /// sync. Records that had to wait for the disk share this sync too.
     package mutating func flush(_ ops: inout [DiskOperation]) {
         defer { disk.drain(to: &ops) }
-        flush()
+        if batches.isEmpty || staged.bytes >= options.secondBatchBytes { flush() }
     }
 
     mutating func flush() {

@@ -144,6 +144,8 @@ package struct WorldParameters: Sendable {
         var options = NodeLog.Options()
         options.segmentBytes = segmentBytes
         options.batchBytes = segmentBytes / 4
+        // The batches of a world are small. Half of the worlds have two in flight all the same, like a busy node.
+        if seed % 2 == 1 { options.secondBatchBytes = 0 }
         if searchesTablesOnDisk {
             options.searchedRows = 4
             options.recentTables = 1

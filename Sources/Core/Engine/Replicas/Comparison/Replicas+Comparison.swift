@@ -22,7 +22,7 @@ extension Replicas {
             }
         }
         var last = HistoryClaim.Entry()
-        if case let end = group.raft.lastIndex, end > index, !group.raft.leaderIsLive {
+        if case let end = group.raft.inspect().lastIndex, end > index, !group.raft.leaderIsLive {
             switch lookUp(end, in: group) {
             case .found(let term, let checksum): last = .init(index: end, term: term, checksum: UInt64(checksum))
             case .loading, .notFound: break
