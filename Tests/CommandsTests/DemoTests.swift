@@ -22,7 +22,7 @@ struct DemoTests {
         if let hold { #expect(hold.load.rate == 80_000 && hold.load.seconds == 5 && hold.steps.isEmpty) }
         let peak = DemoPlan.usual.fitted(toTrial: reached).peak
         let line = DemoFindings.machine(reached: reached, peak: peak, wanted: 80_000)[0]
-        #expect(line.hasSuffix("the peak, then a fault at \(peak.grouped)") == holds && line.count <= 67)
+        #expect(line.hasSuffix("headroom for a fault only at \(peak.grouped)") == holds && line.count <= 67)
     }
 
     private func surge(decided: UInt64, accepted: Double, _ change: (inout LoadResult) -> Void = { _ in }) -> [String] {

@@ -10,7 +10,7 @@ package enum DemoFindings {
     package static func machine(reached: Double, peak: Int, wanted: Int) -> [String] {
         let trial = "\(Readable.whole(reached)) TPS in a short trial"
         guard peak < wanted else { return ["\(trial): enough for the peak"] }
-        if reached >= Double(wanted) { return ["\(trial): the peak, then a fault at \(peak.grouped)"] }
+        if reached >= Double(wanted) { return ["\(trial): headroom for a fault only at \(peak.grouped)"] }
         return ["only \(trial): the peak is \(peak.grouped), not \(wanted.grouped)"]
     }
 

@@ -12,6 +12,15 @@ struct SingleSubmits {
             records.raw(record)
             requests.append(request)
         }
+
+        /// Also overwrites the records, so that code that wrongly keeps their address fails in every test.
+        mutating func clear() {
+            let count = records.count
+            records.truncate(to: 0)
+            records.zeros(count)
+            records.truncate(to: 0)
+            requests.removeAll(keepingCapacity: true)
+        }
     }
 
     /// By the number of the shard.
@@ -40,8 +49,7 @@ struct SingleSubmits {
         for shard in shards {
             let lane = Int(shard.rawValue)
             lanes[lane].records.withBytes { body(Submit(shard: shard, records: $0), lanes[lane].requests) }
-            lanes[lane].records.truncate(to: 0)
-            lanes[lane].requests.removeAll(keepingCapacity: true)
+            lanes[lane].clear()
         }
         shards.removeAll(keepingCapacity: true)
     }
