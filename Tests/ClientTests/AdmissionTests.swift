@@ -141,12 +141,36 @@ struct AdmissionTests {
         let silent = try #require(world.cluster.publisher(of: ShardID(1))?.node)
         world.cluster.nodes[silent].isPaused = true
         world.step(150)
-        var writer = WireWriter()
-        writer.frame(.suspicion, request: 0) { $0.id(NodeID(UInt32(silent + 1))) }
-        for connection in world.open where world.position(world.core.node(of: ConnectionID(connection)).id) != silent {
-            world.cluster.replies.append((connection, writer.bytes))
-        }
+        world.reportMissed(silent)
         world.step(100)
         #expect(world.cluster.publisher(of: ShardID(1)).map { $0.node != silent } == true)
+    }
+
+    @Test(arguments: [true, false])
+    func aFeedThatMovesToAMissedNodeStaysOnlyIfTheNodeReplies(isSilent: Bool) throws {
+        var world = World(shards: 1, after: 3)
+        let replicas = world.cluster.map.wanted(ShardID(1)).map(world.position)
+        world.subscribe(from: 1)
+        world.cluster.nodes[replicas[1]].isPaused = isSilent
+        world.step(150)
+        try #require(world.cluster.publisher(of: ShardID(1))?.node == replicas[0])
+        world.reportMissed(replicas[1])
+        world.step(20)
+        world.kill(replicas[0])
+        world.step(50)
+        if !isSilent { world.cluster.publish([], of: ShardID(1), next: 1) }
+        world.step(300)
+        #expect(world.cluster.publisher(of: ShardID(1))?.node == replicas[isSilent ? 2 : 1])
+    }
+}
+
+extension World {
+    /// The other nodes tell the client that they miss this one.
+    fileprivate func reportMissed(_ node: Int) {
+        var writer = WireWriter()
+        writer.frame(.suspicion, request: 0) { $0.id(NodeID(UInt32(node + 1))) }
+        for connection in open where position(core.node(of: ConnectionID(connection)).id) != node {
+            cluster.replies.append((connection, writer.bytes))
+        }
     }
 }

@@ -45,15 +45,20 @@ extension ClientCore {
                 let heardAt = nodes[connections[connection].node].lastHeard
                 if streams[at].desertedAt.map({ heardAt >= $0 }) == true { streams[at].desertedAt = nil }
                 keepWitness(of: at, beside: connections[connection].node, now, &out)
-                if streams[at].desertedAt != nil
-                    || now - connections[connection].lastProgress > configuration.silentFeed
-                {
+                let timeout = feedTimeout(at: nodes[connections[connection].node])
+                if streams[at].desertedAt != nil || now - connections[connection].lastProgress > timeout {
                     drop(connection, now, &out)
                 }
             } else if now >= streams[at].retryAt {
                 subscribeAtReplica(at, now, &out)
             }
         }
+    }
+
+    /// How long a feed waits for a silent node. An idle connection to a node that its peers miss still looks ready, so
+    /// a feed may move there later. It must leave again before its authorisation requests time out.
+    private func feedTimeout(at node: NodeSigns) -> MonotonicTime.Span {
+        node.missedAt > node.lastHeard ? configuration.silence + node.distance : configuration.silentFeed
     }
 
     /// A bank keeps a connection to a second replica, which tells it when the first one falls silent.
@@ -67,6 +72,7 @@ extension ClientCore {
     /// Another node misses this one. If this client has not heard it lately either, its feeds go elsewhere.
     mutating func desertIfSilent(_ node: Int, _ now: MonotonicTime) {
         guard now - nodes[node].lastHeard >= Limits.heartbeatInterval * 2 else { return }
+        nodes[node].missedAt = now
         for at in streams.indices where streams[at].connection.map({ connections[$0].node }) == node {
             streams[at].desertedAt = now
         }

@@ -57,6 +57,8 @@ struct NodeSigns {
     /// The node has not joined the cluster yet. It gets only the requests that name it.
     var isNewcomer = false
     var lastHeard = MonotonicTime(0)
+    /// When another node last said that it misses this one.
+    var missedAt = MonotonicTime(0)
     /// The shortest time in which the node has replied to a hello. Before the first reply, the client expects a second.
     var distance = MonotonicTime.Span.seconds(1)
     /// The node is silent on every connection although replies are due. It may be paused or partitioned.
