@@ -19,8 +19,10 @@ struct ServedDuringFaults: Invariant {
     private var undecided: Set<TransactionID> = []
 
     /// A fault has begun or ended, or the conditions of the rule do not hold.
-    mutating func disturb(at now: UInt64) {
-        disturbedAt = now
+    ///
+    /// - Parameter delay: the delay of a slow link that has just healed. Its packets on the way are still that late.
+    mutating func disturb(at now: UInt64, delay: UInt64 = 0) {
+        disturbedAt = max(disturbedAt, now + delay)
         open = []
         undecided = []
     }

@@ -74,7 +74,10 @@ extension World {
             // Both directions, so that requests and replies can both be late.
             let ways = [(fault.node, other), (other, fault.node)]
             for (from, to) in ways { network.slow(from, to, by: UInt64(delay)) }
-            heal(fault) { for (from, to) in ways { self.network.slow(from, to, by: 0) } }
+            heal(fault) {
+                for (from, to) in ways { self.network.slow(from, to, by: 0) }
+                self.service.disturb(at: self.now, delay: UInt64(delay))
+            }
         case .clock:
             let size = random.pick([5_000, 100_000, 700_000, 5_000_000, 60_000_000])
             let jump = random.oneIn(2) ? Int64(size) : -Int64(size)

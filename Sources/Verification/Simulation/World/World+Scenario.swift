@@ -58,6 +58,7 @@ extension World {
             for (from, to) in ways { network.slow(from, to, by: network.delay(from, to) + delay) }
             return heal(fault) { [unowned self] in
                 for (from, to) in ways { network.slow(from, to, by: network.delay(from, to) - delay) }
+                service.disturb(at: now, delay: delay)
             }
         }
         block(ways, during: fault, resets: fault.kind == .resetLinks)
