@@ -53,6 +53,8 @@ final class LoopbackCluster {
     }
 
     init(nodes count: Int = 3, shards: Int = 6, behaviour: Behaviour = Behaviour()) throws {
+        // The shared event loops of the clients outlive the tests.
+        TLSContext.keepLibraryAtExit()
         let authority = try CertificateAuthority(name: "loopback", validity: Self.validity)
         self.authority = authority
         group = MultiThreadedEventLoopGroup(numberOfThreads: 1)

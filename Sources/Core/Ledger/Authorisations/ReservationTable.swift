@@ -61,15 +61,17 @@ final class ReservationTable {
     private let deadlines: UnsafeMutablePointer<UInt64>
     /// The first row of each bucket; −1 = the bucket is empty.
     private let buckets: UnsafeMutablePointer<Int32>
-    /// There are 2 to the power of this many buckets. A full table has about four rows in each.
+    /// There are 2 to the power of this many buckets.
     private let bucketBits: UInt64
 
-    /// - Parameter capacity: the caller never inserts more reservations.
-    init(capacity: Int) {
+    /// - Parameters:
+    ///   - capacity: the caller never inserts more reservations.
+    ///   - rowsPerBucket: a full table has about so many.
+    init(capacity: Int, rowsPerBucket: Int) {
         state.initialize(to: State())
         rows = .allocate(capacity: Self.circle(for: capacity))
         deadlines = .allocate(capacity: Self.circle(for: capacity))
-        bucketBits = UInt64(Int.bitWidth - max(capacity / 8, 1).leadingZeroBitCount)
+        bucketBits = UInt64(Int.bitWidth - max(capacity / (2 * rowsPerBucket), 1).leadingZeroBitCount)
         buckets = .allocate(capacity: 1 << bucketBits)
     }
 

@@ -15,6 +15,8 @@ package struct LedgerOptions: Hashable, Sendable {
     package var ceilings = Limits.ceilings
     /// Number of payments that may be reserved at the same time.
     package var reservations: Int
+    /// How many reservations share a bucket of their table when it is full. It affects only speed.
+    package var reservationsPerBucket = 4
     package var products: ProductLimits
 
     package init(
@@ -160,7 +162,7 @@ package final class ShardLedger {
         self.calendar = calendar
         fingerprint = Fingerprint(secret: .none, mask: options.fingerprintMask)
         hashKey = SipHash(cluster: cluster)
-        reservations = ReservationTable(capacity: options.reservations)
+        reservations = ReservationTable(capacity: options.reservations, rowsPerBucket: options.reservationsPerBucket)
         products = ProductState(options.products)
         openCredits = OpenCredits(shardCount: shardCount, window: windowState.open)
         outgoing = Array(repeating: OutgoingCreditStream(), count: shardCount + 1)

@@ -160,6 +160,8 @@ package struct WorldParameters: Sendable {
             fingerprintMask: fingerprintMask, products: products)
         options.runRecords = runRecords
         options.ceilings = ceilings
+        // With the usual number of buckets, the few reservations of a world would never share one.
+        options.reservationsPerBucket = options.reservations / 8
         return options
     }
 
