@@ -150,6 +150,8 @@ extension WorldParameters {
 
     private mutating func drawService(keepingSeconds: Bool) {
         if !keepingSeconds { seconds = chance("hasFaultsOfMinutes", 8) && !isLarge ? 180 : 25 }
+        // So many requests would use up the 4,096 short fingerprints of a shard, and leave none for the liveness phase.
+        if rate * seconds / shards > 20_000 { fingerprintMask = .max }
         hasPromptBanks = true
         sendsBatches = chance("sendsBatches", 60)
         hasHostile = false
