@@ -152,6 +152,8 @@ extension WorldParameters {
         if !keepingSeconds { seconds = chance("hasFaultsOfMinutes", 8) && !isLarge ? 180 : 25 }
         // So many requests would use up the 4,096 short fingerprints of a shard, and leave none for the liveness phase.
         if rate * seconds / shards > 20_000 { fingerprintMask = .max }
+        // The backlog of minutes may become one large entry, and an entry must fit into half a segment.
+        if seconds >= 180 { segmentBytes = 4 << 20 }
         hasPromptBanks = true
         sendsBatches = chance("sendsBatches", 60)
         hasHostile = false
