@@ -78,9 +78,11 @@ struct LoadRunnerTests {
         defer { try? cluster.stop() }
         var configuration = try Self.configuration(cluster, .rate(5_000, seconds: 2))
         configuration.mix = .clearing
+        // Under ThreadSanitizer, the load handles fewer than 1,000 payments a second.
+        configuration.timeoutSeconds = 60
         let result = try await LoadRunner.run(configuration)
         let declined = result.rejectedCount
-        #expect(result.accepted + declined == result.sent && result.unknown == 0)
+        #expect(result.accepted + declined == result.sent && result.unknown == 0, "\(result.text)")
         #expect(result.rejected["amountZero"] != nil)
         #expect(cluster.refunds > 50)
         #expect(result.sent == 10_000, "queries take nothing from the rate")
