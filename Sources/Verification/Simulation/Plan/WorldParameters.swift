@@ -145,7 +145,7 @@ package struct WorldParameters: Sendable {
         options.segmentBytes = segmentBytes
         options.batchBytes = segmentBytes / 4
         // The batches of a world are small. Half of the worlds have two in flight all the same, like a busy node.
-        if seed % 2 == 1 { options.secondBatchBytes = 0 }
+        options.secondBatchBytes = draws.pick("secondBatchBytes", [0, options.secondBatchBytes])
         if searchesTablesOnDisk {
             options.searchedRows = 4
             options.recentTables = 1
