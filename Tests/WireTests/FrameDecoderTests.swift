@@ -39,6 +39,20 @@ struct FrameDecoderTests {
         #expect(decoder.pendingBytes == 0)
     }
 
+    @Test("a small frame that came in pieces is overwritten after its call, so that a kept view shows")
+    func overwritten() throws {
+        var writer = WireWriter()
+        writer.frame(.submit, request: 1) { $0.u64(7) }
+        var decoder = FrameDecoder()
+        var kept: UnsafeRawBufferPointer?
+        for piece in [writer.bytes.prefix(20), writer.bytes.dropFirst(20)] {
+            #expect(piece.withUnsafeBytes { decoder.feed($0) { _, payload in kept = payload } } == nil)
+        }
+        // The decoder keeps the memory, so the view may still be read.
+        let view = try #require(kept)
+        withExtendedLifetime(decoder) { #expect(Array(view) == Array(repeating: 0xA5, count: 8)) }
+    }
+
     @Test("each broken header is named")
     func brokenHeaders() {
         func error(_ change: (inout [UInt8]) -> Void) -> FrameError? {

@@ -170,6 +170,41 @@ struct MeasurementTests {
         #expect(lines.count == numbers.count && wrong?.0 == nil)
     }
 
+    @Test("each line of a subscriber's journal has the fields of its own log entry, and a loss comes before them")
+    func manyEntries() throws {
+        var random = SeededRandom(seed: 2)
+        // Each field changes seldom, so that neighbours often differ in one of them only.
+        var fields: [UInt64] = [1, 1, 1]
+        let lines = (0..<80_000 as Range<UInt64>).map { sequence in
+            for field in fields.indices where random.below(8) == 0 { fields[field] += 1 }
+            let decision = Decision(
+                outcome: random.below(4) == 0 ? .amountZero : .accepted, status: .decided,
+                slot: UInt16(random.below(8_192)), window: WindowID(UInt32(fields[0])), index: LogIndex(fields[1]),
+                shard: ShardID(2), ledgerTime: WallTime(fields[2]))
+            return PaymentNotification(decision, payment(17, 18, 5, sequence: sequence))
+        }
+        let path = "/tmp/suanpan-entries-\(getpid()).journal"
+        defer { unlink(path) }
+        let journal = try FeedJournal(path: path)
+        for first in stride(from: 0, to: lines.count, by: 2_000) {
+            let batch = NotificationBatch(
+                shard: ShardID(2), lines: Array(lines[first..<first + 2_000]), next: .zero, isExpired: false,
+                lostAfter: first == 0 ? WallTime(0) : nil)
+            journal.receive(batch, for: [])
+        }
+        try journal.finish()
+        let written = LoadRunnerTests.lines(path)
+        #expect(written.count == lines.count + 1 && written.first == #"{"lostAfter":0,"shard":2,"subscriber":0}"#)
+        let wrong = zip(written.dropFirst(), lines).first { text, line in
+            let decision = line.decision
+            return text
+                != "{\"id\":\"\(line.payment.id)\",\"outcome\":\"\(decision.outcome!.name)\",\"shard\":2,"
+                + "\"index\":\(decision.index),\"slot\":\(decision.slot),\"window\":\(decision.window),"
+                + "\"ledgerTime\":\(decision.ledgerTime.rawValue),\"roles\":0}"
+        }
+        #expect(wrong?.0 == nil)
+    }
+
     @Test("the journal of a subscriber says for whom it was notified of a payment")
     func recorded() throws {
         func line(_ outcome: Outcome, _ sequence: UInt64) -> PaymentNotification {

@@ -37,6 +37,8 @@ package final class ClientDriver: NIOScheduledCallbackHandler {
     private var dialled: [NodeID: Set<ConnectionID>] = [:]
     private var undialled: [ConnectionID] = []
     private static let dialsOfNode = 32
+    /// If a client has at most so many connections, they all keep the buffers of TLS, which take up to 2 MB together.
+    private static let fewConnections = 64
     private var isIterationScheduled = false
     private var tickedAt = MonotonicTime(0)
     private var nextTick: (due: MonotonicTime, timer: NIOScheduledCallback)?
@@ -275,6 +277,7 @@ extension ClientDriver: SecureConnectionDelegate {
         let link = try SecureConnection(context: identities[identity].tls, buffers: buffers, delegate: self)
         link.token = UInt64(connection.rawValue)
         link.receiveLargePieces()
+        if links.count <= Self.fewConnections { link.keepBuffers() }
         links[Int(connection.rawValue)] = link
         return link
     }

@@ -73,7 +73,7 @@ public struct Ordinal: Identifier {
 public struct ParticipantID: Identifier {
     public let rawValue: UInt32
     @inlinable public init(rawValue: UInt32) { self.rawValue = rawValue }
-    public static let none = ParticipantID(rawValue: 0)
+    @inlinable public static var none: ParticipantID { ParticipantID(rawValue: 0) }
     @inlinable public static var directIDs: ClosedRange<UInt32> { 1...0xF_FFFF }
 
     /// The participant itself if it is direct, otherwise its sponsor.
@@ -87,7 +87,7 @@ public struct BusinessDay: Identifier {
     public let rawValue: UInt16
     @inlinable public init(rawValue: UInt16) { self.rawValue = rawValue }
     /// 1970-01-01. It means "no day", because no cluster clears payments of that date.
-    public static let none = BusinessDay(rawValue: 0)
+    @inlinable public static var none: BusinessDay { BusinessDay(rawValue: 0) }
     public func before(_ days: UInt16) -> BusinessDay { BusinessDay(rawValue: rawValue - min(days, rawValue)) }
 }
 

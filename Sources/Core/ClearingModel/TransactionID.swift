@@ -9,7 +9,7 @@ public struct TransactionID: Hashable, Sendable, CustomStringConvertible {
     public var dayAndSequence: UInt64
 
     public static let maximumSequence: UInt64 = (1 << 48) - 1
-    public static let none = TransactionID(debtor: .none, instructing: .none, dayAndSequence: 0)
+    @inlinable public static var none: Self { TransactionID(debtor: .none, instructing: .none, dayAndSequence: 0) }
 
     @inlinable public init(debtor: ParticipantID, instructing: ParticipantID, dayAndSequence: UInt64) {
         self.debtor = debtor

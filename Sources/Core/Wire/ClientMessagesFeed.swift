@@ -19,7 +19,7 @@ public struct FeedFilter: OptionSet, Hashable, Sendable {
     /// Notices to the participant.
     @inlinable public static var notices: FeedFilter { FeedFilter(rawValue: 32) }
     /// The outcomes of payments.
-    public static let results: FeedFilter = [.debits, .credits, .instructed]
+    @inlinable public static var results: FeedFilter { debits.union(credits).union(instructed) }
     public static let all: FeedFilter = [.results, .authorisations, .reservations, .notices]
 }
 

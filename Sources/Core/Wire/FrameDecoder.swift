@@ -41,7 +41,10 @@ public struct FrameDecoder {
     @usableFromInline
     mutating func clearPending() {
         // A quiet connection must not keep the memory of a large frame.
-        pending.removeAll(keepingCapacity: pending.capacity <= 1 << 10)
+        guard pending.capacity <= 1 << 10 else { return pending = [] }
+        // The memory stays, so it is overwritten: code that wrongly keeps a view of the frame then fails its tests.
+        pending.withUnsafeMutableBytes { _ = $0.initializeMemory(as: UInt8.self, repeating: 0xA5) }
+        pending.removeAll(keepingCapacity: true)
     }
 
     @usableFromInline

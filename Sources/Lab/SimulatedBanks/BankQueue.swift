@@ -3,13 +3,17 @@ import SuanpanClearingModel
 
 /// Responses that leave later, in buckets. A bucket stands for 5 ms, so that many responses share a request.
 struct BankQueue {
+    private typealias Bucket = [(response: Instruction, lane: Int)]
+
     static let bucketMilliseconds: UInt64 = 5
-    /// Far buckets have only a few responses. One that grows beyond this size gets all its memory at once.
+    /// Far buckets have only a few responses. One that grows beyond this size gets the memory of an earlier bucket.
     private static let smallBucket = 8
+    /// The memory of a larger bucket is not kept. Otherwise bursts would enlarge one spare bucket after the other.
+    private static let largestSpare = 2_048
     /// The buckets that are not due yet, in their order.
-    private var buckets: Deque<[(response: Instruction, lane: Int)]> = []
-    /// The size of the last bucket that was due. The next ones will be about as large.
-    private var lastSize = 0
+    private var buckets: Deque<Bucket> = []
+    /// Large buckets that were due, and are empty now.
+    private var spare: [Bucket] = []
     /// The last bucket that was due, counted from the start.
     private var reached: UInt64 = 0
     private(set) var count = 0
@@ -18,7 +22,10 @@ struct BankQueue {
     mutating func add(_ response: Instruction, lane: Int, due milliseconds: UInt64) {
         let index = Int(max(milliseconds / Self.bucketMilliseconds, reached) - reached)
         while buckets.count <= index { buckets.append([]) }
-        if buckets[index].count == Self.smallBucket { buckets[index].reserveCapacity(lastSize + lastSize / 4) }
+        if buckets[index].count == Self.smallBucket, var larger = spare.popLast() {
+            larger += buckets[index]
+            buckets[index] = larger
+        }
         buckets[index].append((response, lane))
         count += 1
     }
@@ -26,11 +33,13 @@ struct BankQueue {
     /// Moves the responses that are due to the outbox. Call it all the time, also while the queue is empty.
     mutating func release(at milliseconds: UInt64, into outbox: inout BankOutbox) {
         let last = milliseconds / Self.bucketMilliseconds
-        while reached < last, let bucket = buckets.popFirst() {
+        while reached < last, var bucket = buckets.popFirst() {
             for (response, lane) in bucket { outbox.add(response, lane: lane) }
             count -= bucket.count
-            lastSize = bucket.count
             reached += 1
+            guard bucket.count > Self.smallBucket, bucket.capacity <= Self.largestSpare else { continue }
+            bucket.removeAll(keepingCapacity: true)
+            spare.append(bucket)
         }
         reached = max(reached, last)
     }

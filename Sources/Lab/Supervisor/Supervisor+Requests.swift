@@ -1,5 +1,6 @@
 import Foundation
 import SuanpanCommandSupport
+import SuanpanWorkspace
 
 /// Serves the socket. Each connection has a thread that waits for it, and a task that does its request.
 extension Supervisor {
@@ -66,6 +67,7 @@ extension Supervisor {
             }
             return try await change { try await $0.heal { numbers.isEmpty || numbers.contains($0.number) } }
         case .end(let number): return try await change { try await $0.heal { $0.number == number } }
+        case .awaitStoppedBanks(let known): try await waitUntil(for: .seconds(3_600)) { now.stoppedBanks != known }
         }
         return true
     }

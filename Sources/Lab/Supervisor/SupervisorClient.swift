@@ -114,6 +114,11 @@ package struct SupervisorClient: Sendable {
     /// The active faults, the oldest first.
     package func faults() async throws -> [ActiveFault] { try workspace.supervision()?.faults ?? [] }
 
+    /// Returns when faults stop other simulated banks than these, and after an hour at the latest.
+    package func awaitStoppedBanks(otherThan known: Set<ParticipantID>) async throws {
+        try await send(.awaitStoppedBanks(otherThan: known))
+    }
+
     // MARK: - Calls
 
     private func send(_ request: SupervisorRequest) async throws { let _: Bool = try await call(request).value }

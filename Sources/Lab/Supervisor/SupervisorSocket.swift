@@ -20,6 +20,7 @@ enum SupervisorRequest: Codable, Sendable {
     case inject(Fault, duration: Duration?, endsWithCaller: Bool, acceptsLoss: Bool)
     case heal([Int])
     case end(number: Int)
+    case awaitStoppedBanks(otherThan: Set<ParticipantID>)
 }
 
 /// One connection has one call:

@@ -24,7 +24,7 @@ package struct BankBooks: Sendable {
         let bytes: Int
     }
 
-    /// A loss can take back the bookings that fit into this memory: about four million at the peak.
+    /// A loss can take back the bookings that fit into this memory: about eight million at the peak.
     private static let largestBytes = 128 << 20
 
     /// Accepted payments that a bank has approved.
@@ -36,20 +36,16 @@ package struct BankBooks: Sendable {
     private var windows: [UInt32: [(debits: UInt128, credits: UInt128)]] = [:]
     private var recent = Deque<Entry>()
     private var recentBytes = 0
+    /// Collects the bookings of one entry. The entry keeps a copy, which has no more memory than they need.
+    private var found: [Booking] = []
 
     package init() {}
 
     /// - Parameter participants: those whom the subscription covers.
     package mutating func book(_ lines: [PaymentNotification], for participants: ParticipantSet) {
-        var rest = lines[...]
-        while let first = rest.first?.decision {
-            let ofEntry = rest.prefix {
-                ($0.decision.shard, $0.decision.ledgerTime, $0.decision.window)
-                    == (first.shard, first.ledgerTime, first.window)
-            }
-            rest = rest.dropFirst(ofEntry.count)
-            let bookings = bookings(in: ofEntry, for: participants)
-            guard !bookings.isEmpty else { continue }
+        lines.forEachEntry { first, lines in
+            let bookings = bookings(in: lines, for: participants)
+            guard !bookings.isEmpty else { return }
             let window = first.window.rawValue
             // The shards forget their old reports too.
             if windows[window] == nil { windows[window &- UInt32(Limits.keptReports)] = nil }
@@ -66,23 +62,22 @@ package struct BankBooks: Sendable {
     private mutating func bookings(
         in lines: ArraySlice<PaymentNotification>, for participants: ParticipantSet
     ) -> [Booking] {
-        var bookings: [Booking] = []
-        bookings.reserveCapacity(lines.count + lines.count / 4)
+        found.removeAll(keepingCapacity: true)
         for line in lines where line.decision.outcomeCode == Outcome.accepted.rawValue {
             let amount = line.payment.amount
             guard let kind = line.payment.kind, kind.isPayment, amount > 0 else { continue }
             if participants.contains(line.payment.id.debtor) {
                 let account = Int32(known.insert(line.payment.id.debtor))
                 let isAuthorised = line.payment.act == .accept
-                bookings.append(Booking(amount: amount, account: account, isDebit: true, isAuthorised: isAuthorised))
+                found.append(Booking(amount: amount, account: account, isDebit: true, isAuthorised: isAuthorised))
                 if kind == .refund { refunds.append(line) }
             }
             if participants.contains(line.payment.creditor) {
                 let account = Int32(known.insert(line.payment.creditor))
-                bookings.append(Booking(amount: amount, account: account, isDebit: false, isAuthorised: false))
+                found.append(Booking(amount: amount, account: account, isDebit: false, isAuthorised: false))
             }
         }
-        return bookings
+        return found.withUnsafeBufferPointer { Array($0) }
     }
 
     /// Takes back what these participants have booked from a shard after a ledger time.

@@ -25,9 +25,10 @@ package final class FeedMeter: Sendable {
         case .received(let part):
             let now = Clocks.wall().rawValue
             state.withLock { state in
-                for line in part.lines {
-                    let decided = line.decision.ledgerTime.rawValue
-                    state.delays.record(min(now > decided ? now - decided : 0, 3_600_000_000))
+                part.lines.forEachEntry { entry, lines in
+                    let decided = entry.ledgerTime.rawValue
+                    let delay = min(now > decided ? now - decided : 0, 3_600_000_000)
+                    state.delays.record(delay, count: UInt64(lines.count))
                 }
             }
         }

@@ -7,79 +7,63 @@ import SuanpanText
 import SuanpanWire
 import Synchronization
 
-/// Writes lines to a file on its own thread. The event loop only appends to a buffer, so it never waits for the file.
-final class LineFile {
-    private static let chunkBytes = 1 << 20
+/// Writes lines to a file on its own thread. The event loop only fills a buffer, so it never waits for the file.
+final class LineFile: Sendable {
+    /// A caller collects about so many bytes for each `append`.
+    static let chunkBytes = 1 << 20
     private static let maximumQueuedBytes = 256 << 20
 
-    /// Shared between the event loop and the writing thread.
-    private final class Shared: Sendable {
-        let queued = Atomic<Int>(0)
-        let failure = Atomic<Int32>(0)
-    }
-
     let path: String
-    private var buffer = WireWriter()
     private let descriptor: Int32
     private let writer = NIOThreadPool(numberOfThreads: 1)
-    private let shared = Shared()
+    /// The number of bytes that wait for the writing thread.
+    private let queued = Atomic<Int>(0)
+    /// The `errno` of a failed write; 0 = none has failed.
+    private let failure = Atomic<Int32>(0)
 
     init(path: String) throws(Failure) {
         self.path = path
         descriptor = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o644)
         guard descriptor >= 0 else { throw .file(path: path, action: "write", code: errno) }
-        buffer.reserve(Self.chunkBytes + Self.chunkBytes / 2)
         writer.start()
     }
 
-    /// Lets `body` append to the buffer, and passes a full buffer to the writing thread. Waits if the disk is far
+    /// Passes the bytes of `buffer` to the writing thread, and gives `buffer` new memory. Waits if the disk is far
     /// behind, so no line is ever lost.
-    @inline(__always)
-    func write(_ body: (inout WireWriter) -> Void) {
-        func fill(_ buffer: inout WireWriter) -> Int {
-            body(&buffer)
-            return buffer.count
-        }
-        if fill(&buffer) >= Self.chunkBytes { handOver() }
-    }
-
-    private func handOver() {
+    func append(_ buffer: inout WireWriter) {
         guard buffer.count > 0 else { return }
-        while shared.queued.load(ordering: .relaxed) > Self.maximumQueuedBytes { usleep(1_000) }
+        while queued.load(ordering: .relaxed) > Self.maximumQueuedBytes { usleep(1_000) }
         let bytes = buffer.take()
         buffer.reserve(Self.chunkBytes + Self.chunkBytes / 2)
-        shared.queued.add(bytes.count, ordering: .relaxed)
-        let shared = shared
-        let descriptor = descriptor
-        writer.submit { _ in
-            Self.write(bytes, to: descriptor, shared)
+        queued.add(bytes.count, ordering: .relaxed)
+        writer.submit { [self] _ in
+            write(bytes)
             // This starts the write-back. Otherwise the kernel writes half a minute of lines at once, and the nodes on
             // the same disk wait a second for their syncs.
             posix_fadvise(descriptor, 0, 0, POSIX_FADV_DONTNEED)
-            shared.queued.subtract(bytes.count, ordering: .releasing)
+            queued.subtract(bytes.count, ordering: .releasing)
         }
     }
 
-    private static func write(_ bytes: [UInt8], to descriptor: Int32, _ shared: Shared) {
+    private func write(_ bytes: [UInt8]) {
         bytes.withUnsafeBytes { bytes in
             var rest = bytes
             while !rest.isEmpty {
                 let count = Glibc.write(descriptor, rest.baseAddress, rest.count)
                 if count < 0, errno == EINTR { continue }
-                guard count > 0 else { return shared.failure.store(errno, ordering: .relaxed) }
+                guard count > 0 else { return failure.store(errno, ordering: .relaxed) }
                 rest = UnsafeRawBufferPointer(rebasing: rest[count...])
             }
         }
     }
 
-    /// Writes the remaining lines and closes the file. Do not call this on the event loop.
+    /// Waits until everything is written, and closes the file. Do not call this on the event loop.
     func finish() throws(Failure) {
-        handOver()
         // Shut the pool down only when all is written, because it may run waiting writes in the wrong order.
-        while shared.queued.load(ordering: .acquiring) > 0 { usleep(200) }
+        while queued.load(ordering: .acquiring) > 0 { usleep(200) }
         try? writer.syncShutdownGracefully()
         close(descriptor)
-        let code = shared.failure.load(ordering: .relaxed)
+        let code = failure.load(ordering: .relaxed)
         if code != 0 { throw .file(path: path, action: "write", code: code) }
     }
 }
@@ -121,15 +105,18 @@ final class KeptJournal {
     /// Writes everything to the file, and frees the memory step by step.
     func write(to file: LineFile, slots: SlotMap) {
         var format = JournalFormat()
+        var lines = WireWriter()
         full.append(open)
         open = []
         spare = []
         for index in full.indices {
             for end in full[index] {
-                file.write { format.append(end.id, end.result, shard: slots.route(end.id), to: &$0) }
+                format.append(end.id, end.result, shard: slots.route(end.id), to: &lines)
+                if lines.count >= LineFile.chunkBytes { file.append(&lines) }
             }
             full[index] = []
         }
+        file.append(&lines)
         full = []
     }
 }
@@ -203,14 +190,17 @@ struct JournalFormat {
         if place != entry.value { begin(place) }
         writer.append(atMost: Self.lineRoom) { memory in
             var line = Line(memory: memory)
-            line.add("{\"id\":\"", id.debtor.rawValue)
-            line.add("-", id.instructing.rawValue)
+            line.add("{\"id\":\"")
+            line.add(UInt64(id.debtor.rawValue))
+            line.add("-")
+            line.add(UInt64(id.instructing.rawValue))
             line.add(day.text)
             line.add(id.sequence)
             line.add("\",\"outcome\":\"")
             line.add(name)
             line.add(entry.before)
-            line.add(",\"slot\":", decision?.slot ?? 0)
+            line.add(",\"slot\":")
+            line.add(UInt64(decision?.slot ?? 0))
             line.add(entry.after)
             if let roles { line.add(",\"roles\":", roles.rawValue) }
             if subscriber > 0 { line.add(",\"subscriber\":", subscriber) }

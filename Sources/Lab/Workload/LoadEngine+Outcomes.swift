@@ -47,14 +47,17 @@ extension LoadEngine {
         guard !output.completions.isEmpty || !output.feeds.isEmpty else { return }
         let now = Clocks.monotonic()
         let elapsed = (now - start).nanoseconds
-        for completion in output.completions {
-            if completion.id.isNote {
-                noted(completion, now)
-                continue
-            }
+        receive(output.completions, elapsed, &tally)
+        for completion in output.completions where completion.id.isNote { noted(completion, now) }
+        for (identity, event) in output.feeds { receive(event, identity: Int(identity), elapsed) }
+    }
+
+    /// Handles the replies to payments. `tally` is this load's own property, which is borrowed once for all of them.
+    private func receive(_ completions: [Completion], _ elapsed: UInt64, _ tally: inout LoadTally) {
+        for completion in completions where !completion.id.isNote {
             var intended = completion.token
             if configuration.batch > 1 {
-                intended = lanes.ended(batch: Int(completion.token), position: Int(completion.position))
+                intended = tally.lanes.ended(batch: Int(completion.token), position: Int(completion.position))
             }
             let shard: ShardID
             switch completion.result {
@@ -67,9 +70,8 @@ extension LoadEngine {
                 guard !completion.result.isReserved, let open = tally.openPayments.end(completion.id) else { continue }
                 payment.isBankTouched = open.isBankTouched
             }
-            ended(completion.id, completion.result, shard, payment, elapsed)
+            ended(completion.id, completion.result, shard, payment, elapsed, &tally)
         }
-        for (identity, event) in output.feeds { receive(event, identity: Int(identity), elapsed) }
     }
 
     private func receive(_ event: FeedEvent, identity: Int, _ elapsed: UInt64) {
@@ -118,13 +120,14 @@ extension LoadEngine {
         // The client ends requests without a reply by itself, up to some milliseconds after the timeout.
         let maximumWait = (timeout + .milliseconds(100)).nanoseconds
         while let (id, payment) = tally.openPayments.endOldest(sentBefore: elapsed - min(elapsed, maximumWait)) {
-            ended(id, .unknown, configuration.topology.slots.route(id), payment, elapsed)
+            ended(id, .unknown, configuration.topology.slots.route(id), payment, elapsed, &tally)
         }
     }
 
     @inline(__always)
     private func ended(
-        _ id: TransactionID, _ result: RecordResult, _ shard: ShardID, _ payment: OpenPayment, _ elapsed: UInt64
+        _ id: TransactionID, _ result: RecordResult, _ shard: ShardID, _ payment: OpenPayment, _ elapsed: UInt64,
+        _ tally: inout LoadTally
     ) {
         tally.ended(id, result, shard, payment, elapsed)
         if configuration.plants { planter?.ended(id, result.finalOutcome) }

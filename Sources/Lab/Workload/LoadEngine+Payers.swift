@@ -26,7 +26,7 @@ extension LoadEngine {
         let elapsed = (now - start).nanoseconds
         // This payment counts in the rate: a new purchase is left out for it.
         schedule.taken()
-        pay(next.payment, identity: next.identity, elapsed, elapsed, now)
+        pay(next.payment, identity: next.identity, elapsed, elapsed, now, &tally)
         // After the end of the plan, no request becomes full any more.
         if case .draining = phase { sendLanes(now, all: true) }
     }

@@ -16,8 +16,8 @@ extension LoadEngine {
         // New ids use the new business day as soon as it begins. Shards open it the evening before.
         generator.day = configuration.day(at: Clocks.wall())
         var interval = tally.statistics.interval(
-            now, elapsed: (now - start).nanoseconds, inFlight: tally.outstanding + lanes.waiting, isWarmUp: !isWarm,
-            slowMs: configuration.slowMs(), section: configuration.section())
+            now, elapsed: (now - start).nanoseconds, inFlight: tally.outstanding + tally.lanes.waiting,
+            isWarmUp: !isWarm, slowMs: configuration.slowMs(), section: configuration.section())
         var reasons = driver.core.blockers(now: now)
         // If shards decide nothing, or the load gets no notifications, the banks are not the reason.
         if reasons.isEmpty, areBanksSilent(now) {
@@ -53,6 +53,7 @@ extension LoadEngine {
     func end(_ result: Result<LoadResult, any Error>) {
         phase = .ended
         driver.close()
+        tally.flushJournal()
         finished.completeWith(result)
     }
 }

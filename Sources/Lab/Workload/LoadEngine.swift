@@ -23,7 +23,6 @@ final class LoadEngine: ClientDriverOwner {
     var generator: PaymentGenerator
     var schedule: LoadSchedule
     var tally: LoadTally
-    var lanes: LoadLanes
     /// Whether some payments need authorisation. Only then the load subscribes, and keeps a list of its open payments.
     let banksAuthorise: Bool
     /// `nil` = nobody resumes a failed payment.
@@ -101,9 +100,9 @@ final class LoadEngine: ClientDriverOwner {
         schedule = LoadSchedule(plan: configuration.plan)
         let shards = configuration.topology.placements.count
         tally = LoadTally(
-            LoadStatistics(shards: shards, apart: configuration.apart), banksAuthorise: generator.banksAuthorise,
-            journal: journal, kept: kept)
-        lanes = LoadLanes(identities: configuration.identities.count, shards: shards, size: configuration.batch)
+            LoadStatistics(shards: shards, apart: configuration.apart),
+            LoadLanes(identities: configuration.identities.count, shards: shards, size: configuration.batch),
+            banksAuthorise: generator.banksAuthorise, journal: journal, kept: kept)
         timeout = .milliseconds(UInt64(configuration.timeoutSeconds * 1_000))
         intervalSpan = MonotonicTime.Span(nanoseconds: UInt64(configuration.intervalSeconds * 1e9))
         warmUp = UInt64(configuration.warmUpSeconds * 1e9)
@@ -206,9 +205,23 @@ final class LoadEngine: ClientDriverOwner {
         configuration.phase(.measuring)
     }
 
-    /// Makes the payments that are due, up to a limit.
+    /// Sends the payments that are due, and begins to drain when the plan is over.
     private func produce(_ now: MonotonicTime) {
         let elapsed = (now - start).nanoseconds
+        let isPlanOver = makeDue(elapsed, now, &generator, &tally)
+        sendLanes(now, all: isPlanOver)
+        guard isPlanOver else { return }
+        phase = .draining(since: now)
+        tally.statistics.planEnded(elapsed, processes: configuration.processes)
+        configuration.phase(.draining)
+    }
+
+    /// Makes the payments that are due, up to a limit. Returns whether the plan is over.
+    ///
+    /// The last two parameters are this load's own properties, which are borrowed once for all payments.
+    private func makeDue(
+        _ elapsed: UInt64, _ now: MonotonicTime, _ generator: inout PaymentGenerator, _ tally: inout LoadTally
+    ) -> Bool {
         var made = 0
         // On a busy machine, iterations are rare. A load with a rate must keep to its schedule all the same.
         let most = Self.paymentsPerIteration * (schedule.isUnlimited ? 1 : configuration.isOverload ? 2 : 4)
@@ -216,43 +229,31 @@ final class LoadEngine: ClientDriverOwner {
             let intended: UInt64
             switch schedule.due(at: elapsed) {
             case .at(let time) where configuration.isOverload && elapsed - time > Self.latestInOverload:
-                skip(time, elapsed)
+                skip(generator.instruction, time, elapsed, &tally)
                 continue
             case .at(let time): intended = time
             case .unlimited where tally.outstanding < min(paymentsInFlight, largestOutstanding): intended = elapsed
-            case .unlimited, .none:
-                sendLanes(now, all: false)
-                return
-            case .ended:
-                sendLanes(now, all: true)
-                phase = .draining(since: now)
-                tally.statistics.planEnded(elapsed, processes: configuration.processes)
-                configuration.phase(.draining)
-                return
+            case .unlimited, .none: return false
+            case .ended: return true
             }
-            make(intended, elapsed, now)
+            switch generator.next() {
+            case .payment(let identity):
+                schedule.taken()
+                pay(generator.instruction, identity: identity, intended, elapsed, now, &tally)
+            // The rate counts payments. Queries come on top of it.
+            case .query(let id, let identity): query(id, identity: identity, now)
+            }
             made += 1
         }
-        sendLanes(now, all: false)
+        return false
     }
 
     /// Counts a payment without making it. The shards take turns.
-    private func skip(_ intended: UInt64, _ elapsed: UInt64) {
+    private func skip(_ payment: Instruction, _ intended: UInt64, _ elapsed: UInt64, _ tally: inout LoadTally) {
         schedule.taken()
         tally.statistics.counts.offered += 1
         let shard = 1 + Int(tally.statistics.counts.offered) % configuration.topology.shardCount
-        tally.count(generator.instruction, isSent: false, to: shard, intended, elapsed)
-    }
-
-    @inline(__always)
-    private func make(_ intended: UInt64, _ elapsed: UInt64, _ now: MonotonicTime) {
-        switch generator.next() {
-        case .payment(let identity):
-            schedule.taken()
-            pay(generator.instruction, identity: identity, intended, elapsed, now)
-        // The rate counts payments. Queries come on top of it.
-        case .query(let id, let identity): query(id, identity: identity, now)
-        }
+        tally.count(payment, isSent: false, to: shard, intended, elapsed)
     }
 
     private func payFromAbroad(_ now: MonotonicTime) {
@@ -261,19 +262,22 @@ final class LoadEngine: ClientDriverOwner {
             let next = visitors?.next(offered: tally.statistics.counts.offered, at: elapsed, from: &generator)
         else { return }
         schedule.taken()
-        pay(next.payment, identity: next.identity, elapsed, elapsed, now)
+        pay(next.payment, identity: next.identity, elapsed, elapsed, now, &tally)
     }
 
     private func plant(_ now: MonotonicTime) {
         let elapsed = (now - start).nanoseconds
         while !tally.statistics.interrupted, let next = planter?.next(at: elapsed, from: &generator) {
-            pay(next.payment, identity: next.identity, elapsed, elapsed, now)
+            pay(next.payment, identity: next.identity, elapsed, elapsed, now, &tally)
         }
     }
 
     /// Sends a payment, or puts it into a request that is not full yet.
     @inline(__always)
-    func pay(_ payment: Instruction, identity: Int, _ intended: UInt64, _ elapsed: UInt64, _ now: MonotonicTime) {
+    func pay(
+        _ payment: Instruction, identity: Int, _ intended: UInt64, _ elapsed: UInt64, _ now: MonotonicTime,
+        _ tally: inout LoadTally
+    ) {
         let hasRoom = tally.offered(intended, elapsed) < largestOutstanding
         let shard = configuration.topology.slots.route(payment.id)
         guard hasRoom else { return tally.count(payment, isSent: false, to: Int(shard.rawValue), intended, elapsed) }
@@ -281,8 +285,8 @@ final class LoadEngine: ClientDriverOwner {
             let isSent = driver.submit(payment, identity: identity, deadline: now + timeout, token: intended, now: now)
             tally.count(payment, isSent: isSent, to: Int(shard.rawValue), intended, elapsed)
         } else {
-            let full = lanes.add(payment, identity: identity, shard: shard, intended, opened: elapsed)
-            if let full { send(full, now) }
+            let full = tally.lanes.add(payment, identity: identity, shard: shard, intended, opened: elapsed)
+            if let full { send(full, now, &tally) }
         }
     }
 
@@ -301,16 +305,18 @@ final class LoadEngine: ClientDriverOwner {
         guard configuration.batch > 1 else { return }
         let elapsed = (now - start).nanoseconds
         let linger = schedule.isUnlimited ? 1_000_000_000 : LoadConfiguration.lingerNanoseconds
-        while let lane = lanes.oldest(openedBefore: all ? .max : elapsed - min(elapsed, linger)) { send(lane, now) }
+        let openedBefore = all ? .max : elapsed - min(elapsed, linger)
+        while let lane = tally.lanes.oldest(openedBefore: openedBefore) { send(lane, now, &tally) }
     }
 
-    private func send(_ lane: Int, _ now: MonotonicTime) {
-        let batch = lanes.take(lane)
-        if schedule.isUnlimited { lanes.restamp(batch, (now - start).nanoseconds) }
+    private func send(_ lane: Int, _ now: MonotonicTime, _ tally: inout LoadTally) {
+        let elapsed = (now - start).nanoseconds
+        let batch = tally.lanes.take(lane)
+        if schedule.isUnlimited { tally.lanes.restamp(batch, elapsed) }
         let taken = driver.submit(
-            lanes.batches[batch].instructions, identity: lanes.identity(lane), deadline: now + timeout,
+            tally.lanes.batches[batch].instructions, identity: tally.lanes.identity(lane), deadline: now + timeout,
             token: UInt64(batch), now: now)
-        tally.count(lanes.batches[batch], taken: taken, to: lanes.shard(lane), (now - start).nanoseconds)
-        lanes.sent(batch, taken: taken)
+        tally.count(tally.lanes.batches[batch], taken: taken, to: tally.lanes.shard(lane), elapsed)
+        tally.lanes.sent(batch, taken: taken)
     }
 }

@@ -45,13 +45,12 @@ package enum LoadRunner {
         let journal = try configuration.journalPath.map { try LineFile(path: $0) }
         let finished = loop.makePromise(of: LoadResult.self)
         let kept = journal == nil ? nil : configuration.journalKept.map { KeptJournal(payments: $0) }
-        // Sharing the journals is safe: only the event loop uses them until the load is over.
-        nonisolated(unsafe) let files = (journal, kept)
+        // Sharing the kept journal is safe: only the event loop uses it until the load is over.
+        nonisolated(unsafe) let shared = kept
         loop.execute {
             do {
                 let engine = try LoadEngine(
-                    configuration: configuration, loop: loop, journal: files.0, kept: files.1,
-                    finished: finished)
+                    configuration: configuration, loop: loop, journal: journal, kept: shared, finished: finished)
                 // The driver refers to the engine only weakly. This reference keeps it alive until the load is over.
                 let keep = NIOLoopBound(engine, eventLoop: loop)
                 finished.futureResult.whenComplete { _ in _ = keep.value.phase }

@@ -1,11 +1,14 @@
 import SuanpanClearingModel
 import SuanpanClientCore
+import SuanpanWire
 
 /// Everything that a load notes about each payment, from its sending to its end. Times are nanoseconds from the start.
 ///
 /// It is one value, so that a loop over many payments borrows it once. Swift checks each access to a class's variable.
 struct LoadTally {
     var statistics: LoadStatistics
+    /// Stays empty unless a request has many payments.
+    var lanes: LoadLanes
     /// Stays empty unless `banksAuthorise`.
     var openPayments = OpenPayments()
     /// The number of payments that were sent and have no outcome yet.
@@ -15,9 +18,14 @@ struct LoadTally {
     private let journal: LineFile?
     private let kept: KeptJournal?
     private var journalFormat = JournalFormat()
+    /// The lines that `journal` has not got yet.
+    private var journalLines = WireWriter()
 
-    init(_ statistics: LoadStatistics, banksAuthorise: Bool, journal: LineFile?, kept: KeptJournal?) {
+    init(
+        _ statistics: LoadStatistics, _ lanes: LoadLanes, banksAuthorise: Bool, journal: LineFile?, kept: KeptJournal?
+    ) {
         self.statistics = statistics
+        self.lanes = lanes
         self.banksAuthorise = banksAuthorise
         self.journal = journal
         self.kept = kept
@@ -67,8 +75,12 @@ struct LoadTally {
         statistics.ended(id, payment, result, shard: Int(shard.rawValue), elapsed: elapsed)
         if let kept {
             kept.append(id, result)
-        } else if let journal {
-            journal.write { journalFormat.append(id, result, shard: shard, to: &$0) }
+        } else if journal != nil {
+            journalFormat.append(id, result, shard: shard, to: &journalLines)
+            if journalLines.count >= LineFile.chunkBytes { flushJournal() }
         }
     }
+
+    /// Passes the collected lines to the journal. Call it when the load ends.
+    mutating func flushJournal() { journal?.append(&journalLines) }
 }

@@ -21,10 +21,13 @@ struct ClusterBanks {
 
     /// Runs until the supervisor ends this process.
     func run() async throws {
+        let workspace = workspace
         let generated = try workspace.state().participants
         // The banks start together with the nodes.
         try await waitUntil(for: .seconds(30)) { (try? workspace.admin.requireRunning()) != nil }
         let client = try workspace.admin.asRegulator(timeout: .seconds(2))
+        let stoppedNow = Mutex<Set<ParticipantID>?>(nil)
+        async let _ = Self.followStoppedBanks(in: workspace) { banks in stoppedNow.withLock { $0 = banks } }
         var version: DirectoryVersion? = nil
         var known: [ParticipantID]? = nil
         var shift: BankShift? = nil
@@ -48,7 +51,7 @@ struct ClusterBanks {
                 shift = nil
                 reported = nil
             }
-            if let known, let stopped = (try? workspace.supervision())?.stoppedBanks {
+            if let known, let stopped = stoppedNow.withLock({ $0 }) {
                 let left = atGateway.now
                 if left != others {
                     others = left
@@ -69,6 +72,18 @@ struct ClusterBanks {
                 }
             }
             try await Task.sleep(for: .milliseconds(known?.count ?? -1 < generated ? 20 : 100))
+        }
+    }
+
+    /// Reports the banks that faults stop, now and after each change, until it is cancelled. It waits for a change
+    /// instead of polling, because the supervisor's greeting describes all its processes, and is costly to decode.
+    private static func followStoppedBanks(in workspace: Workspace, _ report: (Set<ParticipantID>) -> Void) async {
+        while !Task.isCancelled {
+            if let stopped = (try? workspace.supervision())?.stoppedBanks {
+                report(stopped)
+                if (try? await SupervisorClient(workspace).awaitStoppedBanks(otherThan: stopped)) != nil { continue }
+            }
+            try? await Task.sleep(for: .milliseconds(100))
         }
     }
 

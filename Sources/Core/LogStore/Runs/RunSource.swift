@@ -34,6 +34,9 @@ final class MemtableSource: RunSource {
         parts = memtable.items(kind)
         count = parts.reduce(0) { $0 + $1.count } / (kind.words * 8)
         slices = Array(repeating: [], count: count / Self.sliceItems + 1)
+        // Fingerprints are spread evenly, so a slice seldom has a sixteenth more than its share.
+        let share = count / slices.count * kind.words
+        for slice in slices.indices { slices[slice].reserveCapacity(share + share / 16) }
     }
 
     func step(_ encoder: RunEncoder) -> RunStep {

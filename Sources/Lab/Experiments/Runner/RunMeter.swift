@@ -20,7 +20,7 @@ struct RunMeter {
         host = Host.time
         await read(try await testbed.supervisor.children())
         for position in readings.indices { readings[position].first = readings[position].last }
-        throttledSeconds = try await testbed.status().cpuLimit?.throttledSeconds ?? 0
+        throttledSeconds = try await throttledSoFar()
     }
 
     mutating func read(_ children: [ChildStatus]) async {
@@ -58,7 +58,11 @@ struct RunMeter {
         for one in readings { used[one.name] = (used[one.name] ?? ProcessUse()) + (one.last - one.first) }
         record.processes = used
         // A node that has left takes its part with it.
-        record.throttledSeconds = max(
-            0, (try await testbed.status().cpuLimit?.throttledSeconds ?? 0) - throttledSeconds)
+        record.throttledSeconds = max(0, try await throttledSoFar() - throttledSeconds)
+    }
+
+    /// A survey is enough. The whole status would also decode the central bank's books, within the measured time.
+    private func throttledSoFar() async throws -> Double {
+        try await testbed.workspace.survey().cpuLimit?.throttledSeconds ?? 0
     }
 }

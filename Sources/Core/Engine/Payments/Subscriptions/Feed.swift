@@ -123,18 +123,19 @@ struct DecidedRecords {
     let firstOrdinal: Ordinal
     /// Keeps `bytes` alive.
     private let payload: Slab
+    /// The payload from its first record on.
     private let bytes: UnsafeRawBufferPointer
 
     init(_ decisions: [Decision], of entry: RaftEntry, firstOrdinal: Ordinal) {
         self.decisions = decisions
         self.firstOrdinal = firstOrdinal
         payload = entry.payload
-        bytes = payload.bytes
+        bytes = UnsafeRawBufferPointer(rebasing: payload.bytes.dropFirst(EntryHeader.recordOffset(0)))
     }
 
     @inline(__always)
     private func address(of decision: Decision) -> UnsafeRawPointer {
-        let offset = EntryHeader.recordOffset(Int(decision.slot))
+        let offset = Int(decision.slot) * Instruction.size
         precondition(offset + Instruction.size <= bytes.count, "a decision has a record")
         return bytes.baseAddress! + offset
     }
