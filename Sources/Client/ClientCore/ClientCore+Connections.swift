@@ -96,7 +96,8 @@ extension ClientCore {
             doubtMap(now)
         }
         leaveFeeds(of: index, now)
-        takeBack(&out) { $0.connection == Int32(index) }
+        // Each failed attempt to connect comes here too, and must not scan all requests.
+        if connections[index].inflight > 0 { takeBack(&out) { $0.connection == Int32(index) } }
         precondition(connections[index].inflight == 0 && connections[index].inflightBytes == 0)
     }
 

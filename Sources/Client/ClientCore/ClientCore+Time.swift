@@ -123,8 +123,10 @@ extension ClientCore {
     /// If all requests of a route without a leader are stuck on suspected connections, one request becomes the probe.
     private mutating func probeSilentLeaders(_ now: MonotonicTime, _ out: inout ClientOutput) {
         guard connections.contains(where: { $0.isSuspect }) else { return }
+        // An idle route may lack a leader for long, and must not make every tick scan all requests.
         var needsProbe = routes.map {
-            $0.leader == Route.unknown && $0.probe == Pending.none && $0.waiting == 0 && now >= $0.holdUntil
+            $0.leader == Route.unknown && $0.probe == Pending.none && $0.waiting == 0 && $0.inflight > 0
+                && now >= $0.holdUntil
         }
         guard needsProbe.contains(true) else { return }
         for slot in slab.entries.indices where slab.entries[slot].state == .sent {

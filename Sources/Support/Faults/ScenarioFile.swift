@@ -61,7 +61,7 @@ package enum ScenarioFile {
     }
 
     /// The comment before the first key.
-    private static func about(_ text: String) -> String {
+    package static func about(_ text: String) -> String {
         let comment = text.split(whereSeparator: \.isNewline).prefix { $0.hasPrefix("#") }
         return comment.flatMap { $0.dropFirst().split(whereSeparator: \.isWhitespace) }.joined(separator: " ")
     }

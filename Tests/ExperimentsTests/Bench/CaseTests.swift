@@ -13,6 +13,7 @@ struct CaseTests {
         let names = Benchmark.cases.map(\.name)
         #expect(Array(names.dropLast(4)) == Benchmark.standard)
         #expect(Set(names.suffix(4)) == ["growth", "growth-capacity", "long", "unread-80k"])
+        #expect(Benchmark.summaries.elementsEqual(Benchmark.cases) { ($0.name, $0.about) == ($1.name, $1.about) })
         #expect(Benchmark.cases.allSatisfy { $0.cluster?.nodes == 3 && !$0.about.isEmpty })
         #expect(
             Benchmark.cases.filter { $0.cluster?.shards != 6 }.map(\.name).sorted() == [

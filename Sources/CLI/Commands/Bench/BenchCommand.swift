@@ -17,7 +17,7 @@ struct BenchCommand: AsyncParsableCommand {
             logs against the journal of the load, and removes it. Nodes and load share this machine's cores. A case \
             is a scenario file. These are built in, with three nodes:
 
-            \(Benchmark.cases.map(summary).joined(separator: "\n"))
+            \(Benchmark.summaries.map(summary).joined(separator: "\n"))
 
             These cases have one node, no audit, and run only with --case:
 
@@ -54,9 +54,9 @@ struct BenchCommand: AsyncParsableCommand {
     @Option(help: "The version under test (default: the commit of this program).") var commit: String?
     @Flag(help: "Print a line for each second of the load.") var verbose = false
 
-    private static let names = Benchmark.cases.map(\.name) + StorageCase.all.map(\.name)
+    private static let names = Benchmark.summaries.map(\.name) + StorageCase.all.map(\.name)
 
-    private static func summary(_ one: Scenario) -> String {
+    private static func summary(_ one: (name: String, about: String)) -> String {
         "\(one.name): \(one.about)\(Benchmark.standard.contains(one.name) ? "" : " (only with --case)")"
     }
 

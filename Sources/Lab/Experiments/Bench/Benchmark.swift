@@ -1,5 +1,6 @@
 import ServiceLifecycle
 import SuanpanCommandSupport
+import SuanpanEmbedded
 import SuanpanFaults
 import SuanpanFiles
 import SuanpanText
@@ -15,9 +16,15 @@ package struct Benchmark: Sendable {
         "authorised-dead-bank",
     ]
     /// The files in `cluster/scenarios/bench`, the standard cases first.
-    package static let cases = Scenario.builtIn(in: "bench").sorted {
-        standard.firstIndex(of: $0.name) ?? .max < standard.firstIndex(of: $1.name) ?? .max
-    }
+    package static let cases = Scenario.builtIn(in: "bench").sorted { rank($0.name) < rank($1.name) }
+    /// What the help says of the `cases`. Every start of the program builds the help, also that of a node after a
+    /// crash. Parsing the files would double the time of a start.
+    package static let summaries = Embedded.folder("scenarios/bench")
+        .map { (name: String($0.name.prefix { $0 != "." }), about: ScenarioFile.about($0.text)) }
+        .sorted { rank($0.name) < rank($1.name) }
+
+    private static func rank(_ name: String) -> Int { standard.firstIndex(of: name) ?? .max }
+
     /// The duration and the number of kills of a full measurement. With less, the report warns.
     static let fullSeconds = 20.0
     static let fullKills = 10
