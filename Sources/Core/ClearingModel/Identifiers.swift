@@ -119,8 +119,11 @@ public struct ClusterID: Hashable, Sendable, CustomStringConvertible {
     }
 
     public var description: String {
-        let digits = String(UInt128(high) << 64 | UInt128(low), radix: 16)
-        return String(repeating: "0", count: 32 - digits.count) + digits
+        // This runs for each of a certificate's thousands of roles, and a `UInt128` is slow to print.
+        func digits(_ half: UInt64) -> String {
+            String(repeating: "0", count: (half | 1).leadingZeroBitCount / 4) + String(half, radix: 16)
+        }
+        return digits(high) + digits(low)
     }
 
     /// Reads the text form: 32 hexadecimal digits.
