@@ -8,7 +8,7 @@ struct BankQueue {
     static let bucketMilliseconds: UInt64 = 5
     /// Far buckets have only a few responses. One that grows beyond this size gets the memory of an earlier bucket.
     private static let smallBucket = 8
-    /// The memory of a larger bucket is not kept. Otherwise bursts would enlarge one spare bucket after the other.
+    /// A bucket with room for more responses than this is not reused. Otherwise bursts would enlarge every spare one.
     private static let largestSpare = 2_048
     /// The buckets that are not due yet, in their order.
     private var buckets: Deque<Bucket> = []

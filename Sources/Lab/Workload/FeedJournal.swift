@@ -13,7 +13,7 @@ import Synchronization
 /// During a run, the notifications go to a temporary file in binary, with about 20 bytes each. `finish` turns them
 /// into text. So the journal takes little CPU time from the nodes that it is to check.
 package final class FeedJournal: Sendable {
-    /// Precedes the notifications of one log entry in the temporary file. Without notifications, it reports a loss.
+    /// Precedes the notifications of one log entry in the temporary file. With `count` 0, it is a `lostAfter` line.
     private struct Head: BitwiseCopyable {
         let subscriber: Int
         var count = 0

@@ -132,7 +132,7 @@ package final class SecureConnection: ChannelInboundHandler {
     /// arrived. Most large frames then come whole, and need not be copied together.
     package func receiveLargePieces() { pieces.size = TLSBuffers.plaintextBytes - TLSBuffers.recordBytes }
 
-    /// For a process with few such connections: each takes 34 KB more, and saves an allocation for each TLS record.
+    /// Keeps the 34 KB of OpenSSL's buffers, and saves an allocation for each TLS record. Use it for few connections.
     package func keepBuffers() { session.keepBuffers() }
 
     /// Queues bytes, which leave with the next `flush`. Does nothing if the connection is closing or closed.
