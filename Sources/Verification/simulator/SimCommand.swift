@@ -130,6 +130,7 @@ struct SimCommand: ParsableCommand {
             Terminal.note("checked: " + SweepCoverage.text(outcome.coverage.checks))
             Terminal.note("faults injected: " + SweepCoverage.text(outcome.coverage.faults))
             Terminal.note("rare events: " + SweepCoverage.text(outcome.coverage.rareEvents))
+            if let lack = outcome.undecided { Terminal.note("undecided: \(lack)") }
             for number in outcome.idle { Terminal.note("fault \(number) found nothing to break") }
         }
         if let hash = outcome.hash { Terminal.out("hash \(hash)") }

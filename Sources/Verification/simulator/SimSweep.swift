@@ -29,7 +29,8 @@ struct SimSweep {
             if outcome.violation != nil {
                 failed.append(outcome)
             } else if outcome.isUnknown || outcome.undecided != nil {
-                if isBeyondBudget || !outcome.isUnknown {
+                // A shard that no disk has any more cannot confirm its outcomes either, so such a world may be both.
+                if isBeyondBudget || outcome.undecided != nil {
                     unknownBeyond.append(outcome.seed)
                 } else {
                     unknown.append(outcome.seed)
