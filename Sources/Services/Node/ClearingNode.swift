@@ -173,7 +173,7 @@ package final class ClearingNode: NIOScheduledCallbackHandler {
         iterationTime.add(end - start)
         longestIteration.ended(now: end)
         iterationEnded = end
-        scheduler.endIteration()
+        scheduler.endIteration(now: end)
         if !isEnding { scheduleTick(after: end) }
         if !scheduler.nobodyWaits { scheduleNextIteration() }
     }

@@ -8,19 +8,19 @@ import Synchronization
 
 /// Shares the time of the event loop between clients, so that none can delay the other nodes or other clients.
 ///
-/// In each pass of the loop, all clients together get `clientTime`, and all TLS handshakes together `handshakeTime`.
+/// In each pass of the loop, all clients together get a `TimeShare`, and all TLS handshakes together another one.
 /// Bytes that arrive later wait in their connection for the next pass. Then the accounts are served round-robin, one
 /// piece each: the account of a participant has all its connections, and that of a machine all its handshakes. Bytes
 /// from nodes never wait.
 struct FairScheduler {
-    static let clientTime = MonotonicTime.Span.milliseconds(2)
-    static let handshakeTime = MonotonicTime.Span(nanoseconds: 500_000)
-
     private let passes: LoopPasses
     /// The pass in which the times of `clients` and `handshakes` were used.
     private var pass = 0
-    private var clients = Queue(time: clientTime)
-    private var handshakes = Queue(time: handshakeTime)
+    /// When the loop began to work in that pass, and when it last ended an iteration.
+    private var passBegan = MonotonicTime(0)
+    private var iterationEnded = MonotonicTime(0)
+    private var clients = Queue(time: .clients)
+    private var handshakes = Queue(time: .handshakes)
     /// What the loop is working on: since when, and whether it is a client or a handshake.
     private var work: (since: MonotonicTime, isHandshaking: Bool)?
     /// The connection that is scheduled now.
@@ -65,7 +65,8 @@ struct FairScheduler {
         return chosen
     }
 
-    mutating func endIteration() {
+    mutating func endIteration(now: MonotonicTime) {
+        iterationEnded = now
         work = nil
         chosen = nil
     }
@@ -73,14 +74,15 @@ struct FairScheduler {
     private mutating func stopWork(_ now: MonotonicTime) {
         if pass != passes.count {
             pass = passes.count
-            clients.used = .zero
-            handshakes.used = .zero
+            clients.time.endPass(busy: iterationEnded - passBegan)
+            handshakes.time.endPass(busy: iterationEnded - passBegan)
+            passBegan = now
         }
         guard let work else { return }
         if work.isHandshaking {
-            handshakes.used = handshakes.used + (now - work.since)
+            handshakes.time.use(now - work.since)
         } else {
-            clients.used = clients.used + (now - work.since)
+            clients.time.use(now - work.since)
         }
         self.work = nil
     }
@@ -130,17 +132,16 @@ extension FairScheduler {
         var isHandshaking: Bool { rawValue & Self.handshakeBit != 0 }
     }
 
-    /// The connections that wait, and the time that their kind has used in this pass.
+    /// The connections that wait, and the time of their kind.
     private struct Queue {
-        let time: MonotonicTime.Span
-        var used = MonotonicTime.Span.zero
+        var time: TimeShare
         private var waiting = FairQueue<UInt64, SecureConnection>()
 
-        init(time: MonotonicTime.Span) { self.time = time }
+        init(time: TimeShare) { self.time = time }
 
         var isEmpty: Bool { waiting.isEmpty }
         /// Whether a new piece can be handled at once.
-        var isOpen: Bool { waiting.isEmpty && used < time }
+        var isOpen: Bool { waiting.isEmpty && time.hasTimeLeft }
 
         mutating func join(_ connection: SecureConnection) {
             connection.isQueued = true
@@ -149,7 +150,7 @@ extension FairScheduler {
 
         /// The next connection, if there is time left.
         mutating func next() -> SecureConnection? {
-            while used < time, let connection = waiting.next() {
+            while time.hasTimeLeft, let connection = waiting.next() {
                 connection.isQueued = false
                 if !connection.isClosed { return connection }
             }
