@@ -35,7 +35,7 @@ struct TimeShareTests {
         #expect(served(arriving: 5, other: [40, 0, 0, 40, 0, 0]) == [2, 8, 5, 5, 5, 5])
     }
 
-    @Test("a flood earns nothing by its own work")
+    @Test("reading a flood earns no time")
     func flood() {
         #expect(served(arriving: 1_000, other: [0, 0, 0, 0]) == [2, 2, 2, 2])
     }

@@ -101,10 +101,14 @@ struct LoadRunnerTests {
     func resets(batch: Int) async throws {
         let cluster = try LoopbackCluster(behaviour: .init(resetAfter: batch == 1 ? 700 : 50))
         defer { try? cluster.stop() }
-        var configuration = try Self.configuration(cluster, .rate(20_000, seconds: 1.5))
+        // The load runs at full speed. A fixed rate would overload a build with a sanitizer, and payments would be shed.
+        var configuration = try Self.configuration(cluster, .maximum(seconds: 1.5))
+        configuration.window = 4_000
+        configuration.timeoutSeconds = 60
         configuration.batch = batch
         let result = try await LoadRunner.run(configuration)
-        #expect(result.accepted == 30_000 && result.unknown == 0 && result.sent == 30_000)
+        #expect(result.accepted == result.sent && result.sent >= 4_000, "\(result.text)")
+        #expect(cluster.resets >= 3)
     }
 
     @Test("a stop ends the plan early and keeps what was measured")

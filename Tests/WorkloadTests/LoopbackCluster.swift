@@ -16,6 +16,7 @@ final class LoopbackCluster {
     final class Counts: Sendable {
         fileprivate let feeds = Feeds()
         let submits = Atomic<Int>(0)
+        let resets = Atomic<Int>(0)
         /// The payments that count for `Behaviour.holdsUntil`.
         let held = Mutex<Set<TransactionID>>([])
         let refunds = Atomic<Int>(0)
@@ -24,6 +25,7 @@ final class LoopbackCluster {
     private let counts = Counts()
     /// Requests of payments that came in.
     var submits: Int { counts.submits.load(ordering: .relaxed) }
+    var resets: Int { counts.resets.load(ordering: .relaxed) }
     /// Refunds that came in.
     var refunds: Int { counts.refunds.load(ordering: .relaxed) }
 
@@ -172,6 +174,7 @@ private final class Server: SecureConnectionDelegate {
         precondition(error == nil, "the client sends whole frames")
         if behaviour.resetAfter > 0, submits >= behaviour.resetAfter {
             submits = 0
+            counts.resets.add(1, ordering: .relaxed)
             let dying = NIOLoopBound(connection, eventLoop: connectionLoop(connection))
             return connectionLoop(connection).execute { dying.value.abort(reset: true) }
         }
