@@ -15,6 +15,9 @@ final class ScriptedCluster {
         var map: ClusterMap?
         /// Reads and sends nothing; its connections stay open.
         var isPaused = false
+        /// The steps that TCP and TLS take for a new connection.
+        var handshakeSteps = 0
+        var dials = 0
         /// Decides, but its replies vanish.
         var losesReplies = false
         /// Decides, but its replies wait for `release`.
@@ -262,6 +265,8 @@ struct World {
     var now = MonotonicTime(1_000_000_000)
     var out = ClientOutput()
     var open: Set<UInt32> = []
+    /// Connections in their handshake, and when each will be open.
+    private var opening: [(connection: ConnectionID, at: MonotonicTime)] = []
     var completions: [Completion] = []
     var completedAt: [UInt64: MonotonicTime] = [:]
     var calls: [CallCompletion] = []
@@ -287,6 +292,10 @@ struct World {
             now = now + .milliseconds(1)
             core.tick(now: now, &out)
             act()
+            for (connection, at) in opening where at == now {
+                open.insert(connection.rawValue)
+                core.connectionUp(connection, now: now, &out)
+            }
             var sent: [(ConnectionID, [UInt8])] = []
             core.flush { sent.append(($0, $1)) }
             for (connection, bytes) in sent where open.contains(connection.rawValue) {
@@ -310,7 +319,10 @@ struct World {
                 switch action {
                 case .connect(let connection):
                     let node = position(core.node(of: connection).id)
-                    if cluster.nodes[node].isUp {
+                    cluster.nodes[node].dials += 1
+                    if case let steps = cluster.nodes[node].handshakeSteps, steps > 0 {
+                        opening.append((connection, now + .milliseconds(UInt64(steps))))
+                    } else if cluster.nodes[node].isUp {
                         open.insert(connection.rawValue)
                         core.connectionUp(connection, now: now, &out)
                     } else {

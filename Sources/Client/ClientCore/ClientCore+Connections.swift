@@ -67,6 +67,7 @@ extension ClientCore {
             !nodes[connections[index].node].isAbsent
         else { return }
         connections[index].phase = .connecting
+        connections[index].lastProgress = now
         out.actions.append(.connect(ConnectionID(UInt32(index))))
     }
 
@@ -79,7 +80,7 @@ extension ClientCore {
     /// Makes a connection idle and takes back the requests that were in flight on it.
     private mutating func forget(_ index: Int, _ now: MonotonicTime, _ out: inout ClientOutput) {
         let node = connections[index].node
-        let wasOpen = connections[index].phase == .ready || connections[index].phase == .draining
+        let wasOpen = connections[index].isOpen
         connections[index].phase = .idle
         connections[index].isSuspect = false
         connections[index].failures += 1
@@ -158,7 +159,9 @@ extension ClientCore {
     mutating func pump(_ route: Int, _ now: MonotonicTime, _ out: inout ClientOutput) {
         guard routes[route].waiting > 0, now >= routes[route].holdUntil else { return }
         let leader = routes[route].leader
-        guard leader != Route.unknown else { return probe(route, now, &out) }
+        guard leader != Route.unknown, routes[route].isFixed || !nodes[leader].isSuspect else {
+            return probe(route, now, &out)
+        }
         for identity in 0..<identityCount {
             let lane = laneIndex(Int32(identity), Int32(route))
             while !lanes[lane].isEmpty, routes[route].inflight < configuration.maximumInflightOfShard {
@@ -188,6 +191,7 @@ extension ClientCore {
                     continue
                 }
                 routes[route].nextReplica = (routes[route].nextReplica + step + 1) % replicas.count
+                routes[route].leader = Route.unknown
                 let slot = requestToProbe(in: lane)
                 dequeue(slot)
                 send(slot, on: connection, now)

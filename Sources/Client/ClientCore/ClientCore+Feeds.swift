@@ -90,7 +90,7 @@ extension ClientCore {
             let isFailing = bundle.contains {
                 connections[$0].failures > 0 || connections[$0].phase == .draining || connections[$0].isSuspect
             }
-            if isFailing { leaveReplica(at, now) }
+            if isFailing || isOvertaken(node, for: at, now, &out) { leaveReplica(at, now) }
             return
         }
         if connections[index].inflight == 0 { connections[index].lastProgress = now }
@@ -100,6 +100,21 @@ extension ClientCore {
         let request = request(of: at)
         subscription.encode(request: request, into: &outputs[index])
         markDirty(index)
+    }
+
+    /// Whether a node is silent during the handshake, and another replica has connected much sooner. A client that is
+    /// far from all replicas stays with its first choice.
+    private mutating func isOvertaken(_ node: Int, for at: Int, _ now: MonotonicTime, _ out: inout ClientOutput) -> Bool
+    {
+        guard nodes[node].isSuspect else { return false }
+        let identity = streams[at].identity
+        let wait = now - connections[bundles[bundleIndex(identity, node)].lowerBound].lastProgress
+        for other in routes[Int(streams[at].subscription.shard.rawValue)].replicas where other != node {
+            let index = bundles[bundleIndex(identity, other)].lowerBound
+            want(index, now, &out)
+            if connections[index].phase == .ready, wait > configuration.silence + nodes[other].distance { return true }
+        }
+        return false
     }
 
     /// The request id of a stream's present attempt: attempt (31 bits), then the stream's position (32).

@@ -89,7 +89,7 @@ extension ClientCore {
         if hello.lineage.newest > lineage.newest {
             lineage = hello.lineage
             // A node that the disaster recovery has given up may still run, and decide payments of a lost history.
-            for other in connections.indices where [.ready, .draining].contains(connections[other].phase) {
+            for other in connections.indices where connections[other].isOpen {
                 drop(other, now, &out)
             }
         }

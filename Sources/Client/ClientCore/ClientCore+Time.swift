@@ -75,10 +75,14 @@ extension ClientCore {
         for index in connections.indices {
             switch connections[index].phase {
             case .idle: if configuration.keepAllConnected { want(index, now, &out) }
-            case .connecting: break
+            case .connecting: watchOpening(index, now, &out)
             case _ where nodes[connections[index].node].isAbsent: drop(index, now, &out)
             case .handshaking:
-                if now - connections[index].lastProgress > configuration.giveUpSilent { drop(index, now, &out) }
+                if now - connections[index].lastProgress > configuration.giveUpSilent {
+                    drop(index, now, &out)
+                } else {
+                    watchOpening(index, now, &out)
+                }
             case .ready, .draining:
                 let silent = now - connections[index].lastProgress
                 guard connections[index].inflight > 0 || connections[index].isSuspect else {
@@ -88,25 +92,46 @@ extension ClientCore {
                     }
                     continue
                 }
-                let timeout = configuration.silence + nodes[connections[index].node].distance
+                let node = connections[index].node
+                let timeout = configuration.silence + nodes[node].distance
                 if silent > configuration.giveUpSilent {
                     drop(index, now, &out)
                 } else if silent > timeout, !connections[index].isSuspect {
-                    suspect(index, now, &out)
+                    connections[index].isSuspect = true
+                    // If the node replies on another connection, only this one is stuck.
+                    if now - nodes[node].lastHeard > timeout { suspect(node: node, now, &out) }
                 }
             }
         }
     }
 
-    /// The connection is silent although replies are due. Its requests stay on it until another node turns out to lead.
-    private mutating func suspect(_ index: Int, _ now: MonotonicTime, _ out: inout ClientOutput) {
-        connections[index].isSuspect = true
+    /// A machine without power does not refuse a connection, so only time shows that it will not open. The client then
+    /// asks other replicas for the leader. The attempt goes on meanwhile, because the node may only be far away.
+    private mutating func watchOpening(_ index: Int, _ now: MonotonicTime, _ out: inout ClientOutput) {
         let node = connections[index].node
-        // If the node replies on another connection, only this connection is stuck. It is closed if it stays silent.
-        let timeout = configuration.silence + nodes[node].distance
-        guard now - nodes[node].lastHeard > timeout, !nodes[node].isSuspect else { return }
+        let heardAt = nodes[node].lastHeard
+        guard !nodes[node].isSuspect, now - max(connections[index].lastProgress, heardAt) > configuration.silence
+        else { return }
+        if nodes[node].pingedAt > heardAt {
+            let isOverdue = now - nodes[node].pingedAt > configuration.silence + nodes[node].distance
+            if isOverdue { suspect(node: node, now, &out) }
+        } else if let idle = connections.firstIndex(where: { $0.node == node && $0.phase == .ready }) {
+            // Only handshakes may be slow. A suspicion would stop the open connections too, so the node is asked first.
+            ClusterRequest().encode(request: MapWatch.request, into: &outputs[idle])
+            markDirty(idle)
+            nodes[node].pingedAt = now
+        } else {
+            // The node stays the leader of its routes until a probe can go elsewhere: all nodes may be as slow.
+            nodes[node].isSuspect = true
+        }
+    }
+
+    /// The node is silent although replies are due. Its requests stay with it until another node turns out to lead.
+    private mutating func suspect(node: Int, _ now: MonotonicTime, _ out: inout ClientOutput) {
+        guard !nodes[node].isSuspect else { return }
         nodes[node].isSuspect = true
         for other in connections.indices where connections[other].node == node && !connections[other].isSuspect {
+            guard connections[other].isOpen else { continue }
             connections[other].isSuspect = true
             connections[other].lastProgress = now
         }

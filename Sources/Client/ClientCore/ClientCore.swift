@@ -113,6 +113,10 @@ package struct ClientCore {
     package var readyConnections: Int { connections.reduce(0) { $0 + ($1.phase == .ready ? 1 : 0) } }
     /// Whether all connections to the nodes of the map are ready.
     package var isFullyConnected: Bool { connections.allSatisfy { $0.phase == .ready || nodes[$0.node].isAbsent } }
+    /// Whether all connections are ready, apart from those to nodes that refuse them or are silent.
+    package var isConnectedToLiveNodes: Bool {
+        connections.allSatisfy { $0.phase == .ready || nodes[$0.node].isAbsent || isUnreachable($0.node) }
+    }
 
     /// Opens all connections before the first request needs them.
     package mutating func start(now: MonotonicTime, _ out: inout ClientOutput) {

@@ -57,11 +57,13 @@ struct NodeSigns {
     /// The node has not joined the cluster yet. It gets only the requests that name it.
     var isNewcomer = false
     var lastHeard = MonotonicTime(0)
+    /// When the client last sent a request only to see whether the node replies.
+    var pingedAt = MonotonicTime(0)
     /// When another node last said that it misses this one.
     var missedAt = MonotonicTime(0)
     /// The shortest time in which the node has replied to a hello. Before the first reply, the client expects a second.
     var distance = MonotonicTime.Span.seconds(1)
-    /// The node is silent on every connection although replies are due. It may be paused or partitioned.
+    /// The node is silent on every connection although replies or a handshake are due. It may be paused or partitioned.
     var isSuspect = false
     /// The node has refused the last handshake, because it has another topology.
     var mismatch: Refusal?
@@ -84,7 +86,7 @@ struct Connection {
     var node: Int
     var inflight = 0
     var inflightBytes = 0
-    /// When the connection last received bytes, or when its first reply became due.
+    /// When the connection last received bytes, when its first reply became due, or when its phase of opening began.
     var lastProgress = MonotonicTime(0)
     /// The connection is silent although replies are due.
     var isSuspect = false
@@ -98,6 +100,7 @@ struct Connection {
     /// The client received bytes that it cannot read, so the connection must be closed.
     var isBroken = false
 
+    var isOpen: Bool { phase == .ready || phase == .draining }
     /// Whether the last attempt ended with `tooManyConnections`.
     var isTurnedAway: Bool { turnedAwayAt.map { failures <= $0 + 1 } ?? false }
 }

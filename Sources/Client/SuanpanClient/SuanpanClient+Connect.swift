@@ -53,24 +53,41 @@ extension SuanpanClient {
         return (address[..<colon].filter { $0 != "[" && $0 != "]" }, Int(port))
     }
 
+    /// How long an address is tried before the next one is tried beside it, as in Happy Eyeballs (RFC 8305).
+    private static let headStart = Duration.milliseconds(150)
+
     private static func topology(
         from nodes: [(host: String, port: Int)], _ credentials: TLSCredentials, until end: ContinuousClock.Instant
     ) async throws(ClientError) -> ClusterTopology {
         guard !nodes.isEmpty else { throw .misconfigured("give the address of at least one node") }
         guard let cluster = credentials.cluster else { throw .misconfigured("the certificate names no cluster") }
-        var failure = ""
-        for attempt in 0... {
-            let (host, port) = nodes[attempt % nodes.count]
-            do {
-                let endpoint = NodeEndpoint(host: host, port: port, of: cluster) { credentials }
-                return try await endpoint.send(ClusterRequest(), within: .seconds(2)).topology
-            } catch {
-                failure = "\(host):\(port): \(error)"
-                guard error.isTransient else { throw .misconfigured(failure) }
+        let (replies, sink) = AsyncStream.makeStream(of: (address: String, Result<ClusterReply, NodeError>).self)
+        // A task group would wait for a silent node, because a request to one node cannot be cancelled.
+        let callers = nodes.enumerated().map { place, node in
+            Task {
+                let endpoint = NodeEndpoint(host: node.host, port: node.port, of: cluster) { credentials }
+                let address = "\(node.host):\(node.port)"
+                var pause = headStart * place
+                while (try? await Task.sleep(for: pause)) != nil {
+                    do throws(NodeError) {
+                        sink.yield((address, .success(try await endpoint.send(ClusterRequest(), within: .seconds(2)))))
+                    } catch {
+                        sink.yield((address, .failure(error)))
+                    }
+                    pause = headStart
+                }
             }
-            guard .now < end else { break }
-            guard (try? await Task.sleep(for: .milliseconds(100))) != nil else { throw .outcomeUnknown(.cancelled) }
         }
-        throw .refused(Refusal(.unavailable, message: "no node replies: \(failure)"))
+        defer { for caller in callers { caller.cancel() } }
+        for await (address, reply) in replies {
+            switch reply {
+            case .success(let reply): return reply.topology
+            case .failure(let error) where !error.isTransient: throw .misconfigured("\(address): \(error)")
+            case .failure(let error) where .now >= end:
+                throw .refused(Refusal(.unavailable, message: "no node replies: \(address): \(error)"))
+            case .failure: continue
+            }
+        }
+        throw .outcomeUnknown(.cancelled)
     }
 }

@@ -131,8 +131,10 @@ final class LoadEngine: ClientDriverOwner {
         switch phase {
         case .connecting(let since):
             let ready = driver.core.readyConnections
-            let isComplete = driver.core.isFullyConnected && silentFeeds.isEmpty
-            let isReady = isComplete || (ready > 0 && now - since > .seconds(3))
+            // A handshake would count as latency, so a node that seems silent gets a moment more.
+            let isConnected =
+                now - since > .seconds(1) ? driver.core.isConnectedToLiveNodes : driver.core.isFullyConnected
+            let isReady = ready > 0 && (isConnected && silentFeeds.isEmpty || now - since > .seconds(3))
             if stopIfRequested(now) || isReady {
                 isWaitReported = false
                 run(from: now)
@@ -140,7 +142,7 @@ final class LoadEngine: ClientDriverOwner {
                 let reason = driver.errors.last.map { ": \($0)" } ?? ""
                 end(.failure(Failure(.nodeUnreachable, "no node can be reached\(reason)")))
             } else {
-                reportWait("connecting: after 3 s, the load begins without unreachable nodes", ifLonger: since, now)
+                reportWait("connecting: within 3 s, the load begins without unreachable nodes", ifLonger: since, now)
             }
         case .running:
             stopIfRequested(now)

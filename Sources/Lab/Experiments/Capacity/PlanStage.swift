@@ -209,8 +209,8 @@ package final class PlanStage: TrialCluster {
 
     private func takeLostNodesAway() async throws {
         let lost = Target.list(lostNodes)
-        // A service manager would start a killed node again, so nodes on other machines are cut off instead.
-        _ = try await testbed.supervisor.inject(testbed.isElsewhere ? .partition(.around(lost)) : .kill(lost))
+        // Only nodes on this machine can be powered off. A partition is as silent.
+        _ = try await testbed.supervisor.inject(testbed.isElsewhere ? .partition(.around(lost)) : .powerOff(lost))
         try await cancelWhenGracefulShutdown { [testbed] in try await testbed.supervisor.awaitLeaders() }
     }
 
