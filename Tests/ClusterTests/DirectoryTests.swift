@@ -108,7 +108,7 @@ extension RealProcesses {
         try cluster.mustRun(["cluster", "pause", "1"])
         let retry = try cluster.run(
             "pay", "--id", "\(Payment(debtor: 17, sequence: 1).id)", "--creditor", "Twin", "--amount", "1.00")
-        #expect(retry.code == 64 && retry.error.contains("give the id"), "\(retry)")
+        #expect(retry.code == 2 && retry.error.contains("--creditor 'Twin' cannot be looked up"), "\(retry)")
         try cluster.mustRun(["cluster", "unpause", "1"])
     }
 }

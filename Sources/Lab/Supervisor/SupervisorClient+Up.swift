@@ -2,6 +2,7 @@ import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanCommandSupport
+import SuanpanText
 import SuanpanWire
 import SuanpanWorkspace
 
@@ -20,11 +21,23 @@ extension SupervisorClient {
         try await awaitLeaders(timeout: timeout)
         let led = ContinuousClock.now
         // The cluster may have been stopped for days. Its nodes have the clock of this machine, which the user trusts.
-        if !isNew { try await workspace.admin.confirm(date: workspace.topology().calendar.day(at: Clocks.wall())) }
+        if !isNew {
+            try await followClock(timeout: timeout)
+            try await workspace.admin.confirm(date: workspace.topology().calendar.day(at: Clocks.wall()))
+        }
         try await importParticipants(caps: caps, timeout: timeout)
         try await awaitBanks()
         try await awaitGateways()
         return led - began
+    }
+
+    /// Restarts the nodes that ignore a jump of this machine's clock, because a node trusts its clock at its start.
+    private func followClock(timeout: Duration) async throws {
+        let nodes = try await workspace.nodesBehindClock()
+        guard !nodes.isEmpty else { return }
+        progress("this machine's clock has jumped ahead of \(nodes.named): a restart lets them follow it")
+        _ = try await restart(nodes)
+        try await awaitLeaders(timeout: timeout)
     }
 
     /// Waits until the gateways and the card link are ready. If one is not, only says so: nodes work without it.

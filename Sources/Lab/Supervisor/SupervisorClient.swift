@@ -106,6 +106,16 @@ package struct SupervisorClient: Sendable {
     @discardableResult
     package func heal(_ numbers: [Int] = []) async throws -> [ActiveFault] { try await call(.heal(numbers)).value }
 
+    /// Lets the nodes run again that no fault holds, and that have ended or are paused all the same, as after a signal
+    /// from a shell. Returns them. Experiments do not call this, because there such a node is a finding.
+    package func recoverNodes() async throws -> [NodeID] {
+        guard let now = try workspace.supervision() else { throw Failure.notRunning(workspace: workspace.root) }
+        let free = try workspace.state().nodes.filter { !workspace.isGivenUp($0) }.compactMap { now[$0.id] }
+            .filter { now.fault(stopping: $0.name) == nil }
+        let paused = try await unpause(free.filter { $0.isRunning && $0.isPaused }.compactMap(\.node))
+        return (paused + (try await restart(free.filter(\.hasFailed).compactMap(\.node)))).sorted()
+    }
+
     /// Heals one fault, unless it is over already. A restart continues until it is done.
     package func end(_ fault: ActiveFault) async throws {
         if fault.action != .restart { let _: [ActiveFault] = try await call(.end(number: fault.number)).value }

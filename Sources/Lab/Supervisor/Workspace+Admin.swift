@@ -29,6 +29,14 @@ extension Workspace {
         return status
     }
 
+    /// The nodes on this machine that ignore a forward jump of its clock. A virtual machine that was suspended has such
+    /// a jump. Nodes with an injected clock fault are left out, because their clocks are meant to be wrong.
+    package func nodesBehindClock() async throws -> [NodeID] {
+        guard let now = try supervision(), !now.isElsewhere else { return [] }
+        return try await admin(under: now).reports().filter { $0.clockJumpSeconds > 0 }.map { NodeID($0.node) }
+            .filter { now.faults.faults(of: $0).clockMilliseconds == 0 }
+    }
+
     /// Throws an error if there is no cluster, or if its nodes run on other machines. If a command started such a node
     /// here, the cluster would have the same node twice, and one of them would have an empty disk.
     ///
@@ -84,18 +92,21 @@ extension ClusterStatus {
         if state.hasBanks, isElsewhere != true, nodes.contains(where: { $0.state != .stopped }) {
             let process = supervision?[Child.banks().name].flatMap { $0.isRunning ? $0 : nil }
             banks = Banks(pid: process?.pid, authorising: process == nil ? 0 : process?.report?.participants)
+            if process?.isPaused == true { banks?.isPaused = true }
         }
         let gateways = zip(1..., state.gateways).compactMap { number, ports -> Gateway? in
             guard let last = supervision?[Child.gateway(number).name] else { return nil }
             let process = last.isRunning ? last : nil
-            return Gateway(
+            var gateway = Gateway(
                 number: number, pid: process?.pid, address: process?.report?.address,
                 admin: "http://127.0.0.1:\(ports.admin)")
+            if process?.isPaused == true { gateway.isPaused = true }
+            return gateway
         }
         if !gateways.isEmpty, nodes.contains(where: { $0.state != .stopped }) { self.gateways = gateways }
         let cards = [Child.cardLink, .issuer].compactMap { supervision?[$0.name] }
         if !cards.isEmpty, nodes.contains(where: { $0.state != .stopped }) {
-            isCardLinkReady = cards.allSatisfy { $0.isRunning && $0.report != nil }
+            isCardLinkReady = cards.allSatisfy { $0.isRunning && !$0.isPaused && $0.report != nil }
         }
         if let faults = supervision?.faults, !faults.isEmpty { self.faults = faults.map(\.text) }
         if let supervision, let cpus = supervision.cpus {

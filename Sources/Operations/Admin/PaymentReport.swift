@@ -18,6 +18,8 @@ package struct PaymentReport: Sendable {
     package var resumedBy: String?
     /// The id as the user has written it, perhaps with a text as its reference.
     package var name: String
+    /// A line after the advice: what the caller knows about the cause of the outcome.
+    package var remark: String?
     private var repairURL: String?
 
     /// - Parameters:
@@ -65,7 +67,7 @@ package struct PaymentReport: Sendable {
     }
 
     /// The id and the headline in one line, and the advice in another.
-    package var text: String { "\(name)  \(headline)" + (advice.map { "\n" + $0 } ?? "") }
+    package var text: String { ["\(name)  \(headline)", advice, remark].compactMap(\.self).joined(separator: "\n") }
 
     package var headline: String {
         switch result {

@@ -177,7 +177,7 @@ struct ClusterRestart: AsyncParsableCommand {
             every shard has a quorum without the node.
 
             With --program, nodes or gateways run another build of suanpan from now on. 'all' then includes the \
-            gateways.
+            gateways. If no node runs any more, the whole cluster starts, as with 'cluster up --detach'.
 
             Examples:
               suanpan cluster restart 3
@@ -233,6 +233,13 @@ struct ClusterRestart: AsyncParsableCommand {
             try await untilInterrupted { try await supervisor.wipe(nodes[0]) }
             return output.render(
                 ["nodes": nodes], text: "restarted on an empty disk: \(nodes.named). Its shards refill it")
+        }
+        // A supervisor ends with its last node. `cluster up` would only start the program that has died.
+        if program != nil, try workspace.supervision()?.isStopping != false {
+            let gateways = options.target == "all" ? try workspace.supervisedGateways() : []
+            try workspace.install(program, for: nodes.map(Child.node) + gateways.map(Child.gateway))
+            let flags = (options.location.dir.map { ["--dir=\($0)"] } ?? []) + (output.json ? ["--json"] : [])
+            return try await ClusterUp.parse(["--detach"] + flags).run()
         }
         let started = try await untilInterrupted { try await supervisor.restart(nodes, program: program) }
         if program != nil, options.target == "all" {

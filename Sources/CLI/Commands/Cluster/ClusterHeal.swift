@@ -59,7 +59,8 @@ struct ClusterHeal: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "heal", abstract: "End injected faults.",
         discussion: """
-            Stopped nodes start again. 'cluster status --wait 60s' waits until they have caught up.
+            Stopped nodes start again. Without numbers, so do nodes that have crashed, or that you have killed or \
+            paused by hand. 'cluster status --wait 60s' waits until they have caught up.
 
             Examples:
               suanpan cluster power-off 3
@@ -70,8 +71,12 @@ struct ClusterHeal: AsyncParsableCommand {
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
-        let ended = try await SupervisorClient.noting(location.workspace).heal(numbers)
+        let supervisor = SupervisorClient.noting(location.workspace)
+        let ended = try await supervisor.heal(numbers)
         let text = ended.map { "ended: \($0.text)" }.joined(separator: "\n")
         output.render(ended.map(FaultRow.init), text: ended.isEmpty ? "no injected faults" : text)
+        // This comes last, so that the user learns which faults have ended even if a node cannot start.
+        let nodes = numbers.isEmpty ? try await supervisor.recoverNodes() : []
+        if !nodes.isEmpty { Terminal.note("running again: \(nodes.named)") }
     }
 }

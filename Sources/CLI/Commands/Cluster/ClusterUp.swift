@@ -16,8 +16,9 @@ struct ClusterUp: AsyncParsableCommand {
             leaves the nodes running.
 
             The same command again is harmless. It starts a stopped cluster with its data. If the cluster runs, it \
-            starts what has crashed, prints the status, and returns. Only --allow-faults, --card-link and --ports \
-            change an existing cluster: the other flags must fit it.
+            starts what has crashed, restarts nodes that lag behind this machine's clock, prints the status, and \
+            returns. Only --allow-faults, --card-link and --ports change an existing cluster: the other flags must \
+            fit it.
 
             The command that starts the cluster supervises its nodes, gateway and simulated banks. They end with it.
 

@@ -1,6 +1,7 @@
 import ArgumentParser
 import SuanpanAdmin
 import SuanpanClearingModel
+import SuanpanClient
 import SuanpanCommandSupport
 import SuanpanSupervisor
 import SuanpanWire
@@ -27,8 +28,9 @@ struct ParticipantOption: ExpressibleByArgument {
         let profiles: [ParticipantProfile]
         do {
             profiles = try await client.profiles()
+        } catch let error where error.isTransient {
+            throw Failure.unanswered("\(flag) '\(text)' cannot be looked up in the directory", error)
         } catch {
-            // A usage error, because exit code 1 would say that an earlier try of the same payment was rejected too.
             throw Failure.usage("\(flag) '\(text)' cannot be looked up in the directory (\(error)): give the id")
         }
         return try ParticipantNames(profiles).participant(text, flag: flag)

@@ -26,16 +26,17 @@ struct PaymentOptions: ParsableArguments {
 
     func anybody() throws -> SuanpanClient { try workspace.admin.asAnybody(timeout: timeout.duration) }
 
-    /// The currency of a payment without `--currency`: that of the debtor. If it cannot be read, the option is
-    /// required.
+    /// The currency of a payment without `--currency`: that of the debtor. If the cluster replies and does not tell
+    /// it, the option is required.
     func currency(_ given: CurrencyOption?, of debtor: ParticipantID) async throws(Failure) -> UInt16 {
         if let given { return given.number }
         do {
             let client = try regulator()
             defer { client.close() }
             return try await client.currency(of: debtor)
+        } catch let error as ClientError where error.isTransient {
+            throw .unanswered("the currency of debtor \(debtor) cannot be read", error)
         } catch {
-            // A usage error, because exit code 1 would say that an earlier try with the same id was rejected too.
             throw Failure.usage("give --currency, because that of debtor \(debtor) cannot be read: \(error)")
         }
     }
@@ -66,8 +67,12 @@ struct PaymentOptions: ParsableArguments {
             )
             return (try? await client.finalOutcome(of: payment.id, within: wait)) ?? first
         }
-        return await PaymentReport(id, result, to: payment.creditor, isRepeated: isRepeated, in: workspace)
+        var report = await PaymentReport(id, result, to: payment.creditor, isRepeated: isRepeated, in: workspace)
             .addingRepairURL(for: payment, from: client)
+        if report.outcome == .dayNotOpen, (try? await workspace.nodesBehindClock())?.isEmpty == false {
+            report.remark = "this machine's clock has jumped: if it is right, run 'suanpan cluster up'"
+        }
+        return report
     }
 
     /// The same for a payment that the user can type again with `--id`. Then it is paid only once.

@@ -1,4 +1,5 @@
 import ArgumentParser
+import SuanpanClient
 import SuanpanCommandSupport
 
 /// A command whose exit code 1 says that a payment is not made. An error on its way, such as a look-up without a reply
@@ -9,6 +10,11 @@ protocol PaymentRetry: AsyncParsableCommand {
 }
 
 extension Failure {
+    /// The error for a look-up to which the cluster has not replied in time.
+    static func unanswered(_ what: String, _ error: ClientError) -> Failure {
+        Failure(.unavailable, "\(what): \(error). See 'suanpan cluster status'")
+    }
+
     /// What this failure means for a payment that may have been sent before.
     var inRetry: Failure {
         // These codes say that the payment is not made, whatever was tried before.

@@ -160,13 +160,17 @@ extension ClusterStatus {
 
     /// One line for each process of the workspace that payers need beside the nodes, and that does not serve them.
     private var helperReasons: [String] {
-        func line(_ subject: String, _ target: String, pid: Int32?) -> String {
-            pid == nil ? "\(subject) stopped: suanpan cluster restart \(target)" : "\(subject) starting: wait"
+        func line(_ subject: String, _ target: String, pid: Int32?, isPaused: Bool?) -> String {
+            guard pid == nil || isPaused == true else { return "\(subject) starting: wait" }
+            return "\(subject) \(pid == nil ? "stopped" : "paused"): suanpan cluster restart \(target)"
         }
         var reasons: [String] = []
-        if let banks, !banks.isReady { reasons.append(line("the simulated banks are", "banks", pid: banks.pid)) }
-        for gateway in gateways ?? [] where gateway.address == nil {
-            reasons.append(line("gateway \(gateway.number) is", "gateways", pid: gateway.pid))
+        if let banks, !banks.isReady {
+            reasons.append(line("the simulated banks are", "banks", pid: banks.pid, isPaused: banks.isPaused))
+        }
+        for gateway in gateways ?? [] where gateway.address == nil || gateway.isPaused == true {
+            reasons.append(
+                line("gateway \(gateway.number) is", "gateways", pid: gateway.pid, isPaused: gateway.isPaused))
         }
         if isCardLinkReady == false { reasons.append("the card link is not ready: suanpan cluster restart cards") }
         return reasons

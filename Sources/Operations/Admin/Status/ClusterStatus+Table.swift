@@ -30,7 +30,8 @@ extension ClusterStatus {
         if let banks { states.append(["banks", banks.text]) }
         for gateway in gateways ?? [] {
             let stopped = "stopped: suanpan cluster restart gateways"
-            states.append(["gateway \(gateway.number)", gateway.pid == nil ? stopped : gateway.address ?? "starting"])
+            let running = gateway.isPaused == true ? "paused" : gateway.address ?? "starting"
+            states.append(["gateway \(gateway.number)", gateway.pid == nil ? stopped : running])
         }
         if let cpuLimit {
             let seconds = Fixed(cpuLimit.throttledSeconds, 1)
@@ -85,6 +86,7 @@ extension ClusterStatus {
 extension ClusterStatus.Banks {
     fileprivate var text: String {
         if pid == nil { return "stopped: suanpan cluster restart banks" }
+        if isPaused == true { return "paused: suanpan cluster restart banks" }
         guard let authorising else { return "starting" }
         return authorising == 0 ? "waiting for participants" : "authorising for \(authorising) participants"
     }

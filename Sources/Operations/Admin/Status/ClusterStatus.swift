@@ -103,13 +103,15 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
         @OrNull package var pid: Int32?
         /// How many participants it authorises payments for: 0 if it has ended, and `nil` if it has just started.
         @OrNull package var authorising: Int?
+        /// `true` if a signal has stopped the process.
+        package var isPaused: Bool?
 
         package init(pid: Int32?, authorising: Int?) {
             self.pid = pid
             self.authorising = authorising
         }
 
-        package var isReady: Bool { pid != nil && authorising != nil }
+        package var isReady: Bool { pid != nil && authorising != nil && isPaused != true }
     }
 
     /// A gateway of the supervisor.
@@ -120,6 +122,8 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
         /// The gateway's address; `nil` unless it listens.
         @OrNull package var address: String?
         package var admin: String
+        /// `true` if a signal has stopped the process.
+        package var isPaused: Bool?
 
         package init(number: Int, pid: Int32?, address: String?, admin: String) {
             self.number = number
