@@ -43,7 +43,8 @@ run_slice() {
             ;;
         sanitizers)
             step AddressSanitizer scripts/swift.sh --asan test Sanitizer,Wire,Ledger,LogStore,TLS,Client,Workload
-            step ThreadSanitizer scripts/swift.sh --tsan test Sanitizer,Node,Client,Workload
+            # The client's random faults run on one thread, so they have no races. They would take many minutes here.
+            step ThreadSanitizer scripts/swift.sh --tsan test Sanitizer,Node,Client,Workload --skip RandomFaultTests
             ;;
         nodes) step 'real nodes and their operation' processes --skip "$essential|$timed|$examples|$payments" ;;
         payments) step 'products on real clusters' processes --filter "$payments" --skip "$timed" ;;
