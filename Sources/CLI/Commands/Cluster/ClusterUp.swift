@@ -15,10 +15,13 @@ struct ClusterUp: AsyncParsableCommand {
             The command waits until the cluster can clear payments. If it cannot, --detach ends with an error, and \
             leaves the nodes running.
 
-            The same command again is harmless. It starts a stopped cluster with its data. If the cluster runs, it \
+            You can repeat the command. It starts a stopped cluster with its data. If the cluster runs, it \
             starts what has crashed, restarts nodes that lag behind this machine's clock, prints the status, and \
             returns. Only --allow-faults, --card-link and --ports change an existing cluster: the other flags must \
             fit it.
+
+            The command trusts this machine's clock, and a business day that has closed never opens again. If the \
+            clock is wrong, set it first.
 
             The command that starts the cluster supervises its nodes, gateway and simulated banks. They end with it.
 
