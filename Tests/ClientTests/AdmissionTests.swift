@@ -8,6 +8,9 @@ import Testing
 struct AdmissionTests {
     private var world = World(after: 3)
     private var capacity = 10
+    /// The milliseconds that a reply takes beside its queue, and the replies of each of the last milliseconds.
+    private var latency = 0
+    private var underWay: [[(connection: UInt32, bytes: [UInt8])]] = []
     /// By token.
     private var offeredAt: [MonotonicTime] = []
 
@@ -22,11 +25,13 @@ struct AdmissionTests {
                     offeredAt.append(world.now)
                 }
             }
+            underWay.append([])
             for node in 0..<3 {
                 let count = min(capacity, world.cluster.nodes[node].held.count)
-                world.cluster.replies += world.cluster.nodes[node].held.prefix(count)
+                underWay[underWay.count - 1] += world.cluster.nodes[node].held.prefix(count)
                 world.cluster.nodes[node].held.removeFirst(count)
             }
+            while underWay.count > latency { world.cluster.replies += underWay.removeFirst() }
             world.step()
         }
     }
@@ -64,6 +69,24 @@ struct AdmissionTests {
         run(1_200, offering: [1: 80])
         run(10)
         #expect(shed.isEmpty && world.cluster.decided.count == offeredAt.count)
+    }
+
+    @Test(arguments: [200, 400], [1, 3])
+    mutating func aLongerWayIsNoQueue(milliseconds: Int, rate: Int) {
+        world.cluster.outcome = { _ in .reserved }
+        world.cluster.responseDelay = 50
+        run(3_000, offering: [1: rate])
+        latency = milliseconds
+        world.cluster.responseDelay = UInt16(50 + milliseconds * 3 / 2)
+        run(10_000, offering: [1: rate])
+        #expect(shed.count == 0 && world.core.waitingRequests == 0)
+    }
+
+    @Test mutating func aSlightOverloadIsNoLongerWay() throws {
+        (latency, capacity) = (100, 16)
+        run(2_000, offering: [1: 10])
+        run(15_000, offering: [1: 17])
+        #expect(try #require(waits.suffix(10_000).max()) < 600)
     }
 
     @Test mutating func aDeadShardDelaysNoOther() throws {

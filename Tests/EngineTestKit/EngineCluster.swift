@@ -91,6 +91,9 @@ package final class EngineCluster {
     package var partitions: Set<[NodeID]> = []
     /// Pairs of nodes, smaller number first, between which everything is lost while their connection stands.
     package var silent: Set<[NodeID]> = []
+    /// The slow directions of links, by sender and receiver.
+    package var paces: [[NodeID]: Pace] = [:]
+    private var pipes: [[NodeID]: SlowPipe] = [:]
     /// Breaks the connection to a node once that many bytes have come to it since a peer began to send it a snapshot.
     package var breaks: (to: NodeID, after: Int)?
     /// Changes the configuration of every engine before it starts.
@@ -184,6 +187,7 @@ package final class EngineCluster {
             now = now + .milliseconds(5)
             wall = WallTime(wall.rawValue + 5_000)
             connectAll()
+            advancePipes(by: .milliseconds(5))
             for machine in machines { machine.engine?.tick(now: now, wall: wall(of: machine)) }
             settle()
         }
@@ -311,6 +315,12 @@ package final class EngineCluster {
 
     // MARK: - Connections
 
+    /// Partitions these nodes from all others.
+    package func separate(_ nodes: [NodeID]) {
+        let others = machines.map(\.node).filter { !nodes.contains($0) }
+        partitions = Set(nodes.flatMap { one in others.map { [one, $0].sorted() } })
+    }
+
     /// Nodes that have just started meet their peers.
     package func link() {
         connectAll()
@@ -337,7 +347,17 @@ package final class EngineCluster {
 
     private func unlink(_ a: NodeID, _ b: NodeID) {
         for (from, to) in [(a, b), (b, a)] {
+            pipes[[from, to]] = nil
             if let id = machine(from).links.removeValue(forKey: to) { machine(from).closed(id, now: now) }
+        }
+    }
+
+    private func advancePipes(by step: MonotonicTime.Span) {
+        for way in pipes.keys.sorted(by: { $0.lexicographicallyPrecedes($1) }) {
+            let bytes = pipes[way]!.advance(by: step, to: now, paces[way] ?? Pace())
+            if pipes[way]!.isEmpty { pipes[way] = nil }
+            guard !bytes.isEmpty, let id = machine(way[1]).links[way[0]] else { continue }
+            machine(way[1]).received(bytes, on: id, now: now)
         }
     }
 
@@ -354,6 +374,9 @@ package final class EngineCluster {
             let far = self.machine(other).links[machine.node]
         else { return }
         if silent.contains([other, machine.node].sorted()) { return }
+        if case let way = [machine.node, other], paces[way] != nil || pipes[way] != nil {
+            return pipes[way, default: SlowPipe()].unsent += bytes
+        }
         var isBroken = false
         if let link = breaks, link.to == other, machine.has(.snapshotBegins) {
             isBroken = bytes.count >= link.after

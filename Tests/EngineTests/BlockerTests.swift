@@ -21,14 +21,14 @@ struct BlockerTests {
         cluster.expect(cluster.blockers.isEmpty)
     }
 
-    @Test("credits and a window that wait, because two leaders do not reach each other")
+    @Test("credits and a window that wait, because two leaders have no link and no common peer")
     func partitionBetweenShards() throws {
         let scenario = try Scenario(nodes: 9, shards: 2)
         let cluster = scenario.cluster
         let (source, destination, creditor) = try scenario.crossing()
         let nodes = [source, destination].map { cluster.topology.placement(of: $0)!.nodes }
         try #require(Set(nodes[0]).isDisjoint(with: nodes[1]))
-        cluster.partitions = Set(nodes[0].flatMap { one in nodes[1].map { [one, $0].sorted() } })
+        cluster.separate(nodes[0].contains(cluster.topology.placements[0].preferredLeader) ? nodes[1] : nodes[0])
         cluster.run(milliseconds: 10)
         #expect(scenario.decide(scenario.payment(1, from: 0, to: creditor))?.outcome == .accepted)
         cluster.expect(cluster.blockers == [.creditsDelayed], within: 7_000)

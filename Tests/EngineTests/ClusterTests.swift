@@ -153,11 +153,9 @@ struct ClusterTests {
 
     @Test("send credits that a full window held back as soon as that is confirmed")
     func fullWindow() throws {
-        let scenario = try Scenario()
+        let scenario = try Scenario(nodes: 9)
         let cluster = scenario.cluster
         let (source, destination, creditor) = try scenario.crossing()
-        let (from, to) = try (#require(cluster.leader(of: source)), #require(cluster.leader(of: destination)))
-        try #require(from != to)
         let window = UInt64(Limits.maximumUnconfirmedBatches)
         var paid: UInt64 = 0
         func pay() {
@@ -165,7 +163,7 @@ struct ClusterTests {
             #expect(scenario.decide(scenario.payment(paid, from: 0, to: creditor))?.outcome == .accepted)
         }
         func applied() -> UInt64 { cluster.appliedBatches(from: source, to: destination) }
-        cluster.partitions = [[min(from, to), max(from, to)]]
+        cluster.separate(try #require(cluster.topology.placement(of: destination)).nodes)
         while paid < window + 2 {
             cluster.run(milliseconds: Int(Limits.flushInterval.milliseconds))
             pay()

@@ -104,6 +104,7 @@ struct GrowthTests {
             var report = NodeStatus(
                 cluster: topology.cluster, replica: ReplicaID(node: NodeID(node), incarnation: .first), groups: [])
             report.ready = true
+            report.peers = members.map(\.0).filter { $0 != node }
             report.shards = topology.placements.map { placement in
                 var shard = NodeStatus.Shard(
                     GroupStatus(

@@ -170,7 +170,10 @@ final class RandomSchedule {
         switch random.below(100) {
         case 0..<20: crashOrRestart(pick(replicas + (victim.map { [$0, $0] } ?? [])))
         case 20..<40: partitioned = chance(50) ? [] : partitioned.union([[pick(replicas), pick(replicas)]])
-        case 40..<52:
+        case 40..<44:
+            let successors = replicas.map(\.node)
+            for id in replicas { cluster.act(id) { $0.challengeLeader(preferring: successors, now: $1, &$2) } }
+        case 44..<52:
             let (id, other) = (pick(replicas), pick(replicas))
             cluster.act(id) { $0.peerLost(other.node, now: $1, &$2) }
         case 52..<62: cluster.compact(pick(replicas))

@@ -4,4 +4,4 @@ version: 1
 name: partial-partition
 cluster: {nodes: 3, shards: 6}
 faults:
-  - {at: 5s, partition: {from: 1, to: 3}, for: 8s}
+  - {at: 5s, partition: {from: 1, to: 3}, for: 30s}

@@ -44,6 +44,7 @@ struct Admission {
     private var replyBase = target.nanoseconds / 2
     private var responseBase = UInt64(0)
     private var sample = Sample(began: MonotonicTime(0))
+    private var detour = Detour()
     /// Since when the shard replies without a long pause, and when it last did.
     private var servesSince = MonotonicTime(0)
     private var repliedAt = MonotonicTime(0)
@@ -102,6 +103,11 @@ struct Admission {
         replyBase = min(replyBase, sample.least)
         // This client causes no queue with so little under way. So the disk or the network has become slower.
         if window <= Self.smallestWindow { replyBase += (sample.least - replyBase) / 4 }
+        if detour.isFound(wait: sample.least, base: replyBase, isWindowFull: sample.peak >= window) {
+            // The response of a bank passes the log too.
+            responseBase += sample.least - replyBase
+            replyBase = sample.least
+        }
         var base = replyBase
         var measured = sample.sum / sample.count
         if reserved >= 1, case let response = responseDelay.nanoseconds, response > 0 {

@@ -13,6 +13,8 @@ public enum RareEvent: Int, CaseIterable, Sendable {
     case steppedDownWithoutQuorum
     /// A leader could not hand over its leadership in time.
     case transferFailed
+    /// A quorum of followers began to replace a leader that was live.
+    case leaderChallenged
     /// A leader of a later term sent a recovery grant to a replica that may have lost its vote.
     case voteFenceLifted
     /// A leader stepped down because its log thread was stuck for too long.

@@ -145,8 +145,10 @@ extension Engine {
         switch header.type {
         case .raft: try replicas.step(&reader, from: replica)
         case .notice: notices.receive(try message(NodeNotice.self), from: replica.node, connection)
-        case .creditBatch: payments.receive(.batch(try CreditBatch(decoding: body, key: payments.hashKey)))
-        case .creditConfirmation: payments.receive(.confirmation(try message(CreditConfirmation.self)))
+        case .creditBatch:
+            payments.receive(.batch(try CreditBatch(decoding: body, key: payments.hashKey)), from: replica.node)
+        case .creditConfirmation:
+            payments.receive(.confirmation(try message(CreditConfirmation.self)), from: replica.node)
         case .directoryPull:
             let shard: ShardID = try reader.id()
             let cursor: DirectoryVersion = try reader.id()

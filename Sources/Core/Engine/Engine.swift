@@ -132,6 +132,7 @@ package final class Engine: NodePart {
         dispatchEvents()
         if links.linkWatch.isDue(now) {
             links.endSilentLinks()
+            links.compareLinks()
             notices.broadcast()
             payments.heartbeat()
             placement.preferReadyLeaders()

@@ -126,6 +126,7 @@ extension RaftReplica {
         matched = commit
         lastAcknowledged = .zero
         leaderSequence = 0
+        challenge = nil
     }
 
     // MARK: - Campaign
@@ -207,6 +208,10 @@ extension RaftReplica {
         _ message: RaftMessage, _ candidacy: RaftMessage.Candidacy, _ effects: inout [RaftEffect]
     ) {
         if role == .leader { notifyRemoved(message.from, candidacy, &effects) }
+        if leaderIsLive, yieldsChallenge(to: message) {
+            challenge?.granted = nil
+            return send(.preVoteReply(granted: true), to: message.from, term: message.term, &effects)
+        }
         let couldVote = message.term > term || (leader == nil && (vote == nil || vote == message.from))
         guard mayVote, couldVote, !leaderIsLive, isUpToDate(candidacy), !isRival(message, candidacy) else {
             send(.preVoteReply(granted: false), to: message.from, &effects)

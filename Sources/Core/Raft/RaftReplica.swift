@@ -97,6 +97,7 @@ package struct RaftReplica: Sendable {
     var matched: LogIndex
     var lastAcknowledged = LogIndex.zero
     var leaderSequence: UInt64 = 0
+    var challenge: Challenge?
 
     // Candidate
     var granted: [ReplicaID] = []
@@ -232,7 +233,9 @@ package struct RaftReplica: Sendable {
         case .preVote(let candidacy): handlePreVote(message, candidacy, &effects)
         case .preVoteReply(let granted):
             // A refusal decides nothing: the replica may grant the pre-vote as soon as it misses the leader too.
-            if role == .preCandidate, granted, message.term == term.next { count(message.from, true, &effects) }
+            guard granted, message.term == term.next else { return }
+            if role == .preCandidate { count(message.from, true, &effects) }
+            if role == .follower { countForChallenge(message.from, &effects) }
         case .vote(let candidacy): handleVote(message, candidacy, &effects)
         case .voteReply(let granted):
             if role == .candidate, hasRequestedVotes { count(message.from, granted, &effects) }

@@ -78,6 +78,8 @@ public struct NodeStatus: Codable, Hashable, Sendable {
         public var waitsFor: [UInt16]
         /// Halted credit streams to and from this shard. They continue only in a new epoch.
         public var halted: [StoppedCredits]
+        /// The entry that closed the shard's oldest credit batch without a confirmation; `nil` = all are confirmed.
+        public var unconfirmedFrom: UInt64?
 
         public init(_ windows: WindowState, closed: WindowID, waitsFor: [ShardID] = [], halted: [StoppedCredits] = []) {
             open = windows.open.rawValue
@@ -264,6 +266,8 @@ public struct NodeStatus: Codable, Hashable, Sendable {
     public var splits: [Split]?
     /// The nodes to which this node has a connection.
     public var peers: [UInt32] = []
+    /// The nodes whose links to this node lag far more than its other links; `nil` = not known.
+    public var slowPeers: [NodeID]?
     public var damagedRecords: UInt64 = 0
     public var repairedEntries: UInt64 = 0
     public var missingEntries: [Missing] = []

@@ -24,7 +24,7 @@ extension Scenario {
         let expected: [Node.Field] =
             [
                 .init("availability", leastAvailability.map { "\($0)%" }), .init("p99", longestP99?.timeText),
-                .init("collapse", forbidsCollapse ? "never" : nil),
+                .init("credits", longestCreditDelay?.timeText), .init("collapse", forbidsCollapse ? "never" : nil),
             ] + ofKinds
         // A run may have left out some steps. The others keep their numbers.
         let faults = (0..<(steps.last?.number ?? 0)).map { position in

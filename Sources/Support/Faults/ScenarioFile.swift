@@ -195,7 +195,7 @@ package enum ScenarioFile {
 
     private static func readExpectations(_ value: YAMLValue, into scenario: inout Scenario) throws(ConfigurationError) {
         let block = try value.block(
-            "'expect'", keys: ["availability", "p99", "collapse"] + Fault.Kind.allCases.map(\.rawValue))
+            "'expect'", keys: ["availability", "p99", "credits", "collapse"] + Fault.Kind.allCases.map(\.rawValue))
         if let value = block["availability"] {
             let text = try value.text("availability")
             guard text.hasSuffix("%"), let percent = Double(text.dropLast()), (0...100).contains(percent) else {
@@ -204,6 +204,7 @@ package enum ScenarioFile {
             scenario.leastAvailability = percent
         }
         scenario.longestP99 = try block["p99"]?.seconds("p99")
+        scenario.longestCreditDelay = try block["credits"]?.seconds("credits")
         scenario.forbidsCollapse = try block["collapse"]?.choice("collapse", of: ["never"]) != nil
         for kind in Fault.Kind.allCases {
             guard let value = block[kind.rawValue] else { continue }

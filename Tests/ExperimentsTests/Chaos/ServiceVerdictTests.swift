@@ -1,5 +1,7 @@
+import SuanpanClearingModel
 import SuanpanExperiments
 import SuanpanFaults
+import SuanpanWire
 import SuanpanWorkload
 import SuanpanWorkspace
 import Testing
@@ -36,6 +38,41 @@ struct ServiceVerdictTests {
                 "availability 90% (1 without an outcome); the limit is 95%",
                 "fault 1 stopped a shard for 6.000 s; the limit is 2.000 s", "p99 5.900 s; the limit is 1.000 s",
             ])
+    }
+
+    /// Samples a shard that applies an entry and gets a cut-off in every second. From the fifth second on, credits
+    /// still flow, but they are late by up to `seconds`.
+    private func payeeWaits(of seconds: UInt32) -> [RunRecord.Span<ShardID>] {
+        var waits = PayeeWaits()
+        for second in UInt32(1)...60 {
+            let oldest = second <= 5 ? second : max(second, 5 + seconds) - seconds
+            var windows = NodeStatus.Windows(.first, closed: WindowID(oldest - 1))
+            (windows.open, windows.unconfirmedFrom) = (second + 1, UInt64(oldest))
+            waits.see(ShardID(2), applied: UInt64(second), windows, at: Double(second))
+        }
+        return waits.all
+    }
+
+    @Test func payeesWaitWhileAllPayersAreServed() {
+        #expect(failures { $0.payeeWaits = payeeWaits(of: 10) } == [])
+        #expect(
+            failures { ($0.payeeWaits, $0.ignoresTimes) = (payeeWaits(of: 30), true) } == [
+                "credits from shard 2 waited for 30.0 s; the limit is 10.0 s",
+                "shard 2 closed no window for 30.0 s; the limit is 10.0 s",
+            ])
+        #expect(failures { ($0.payeeWaits, $0.scenario.longestCreditDelay) = (payeeWaits(of: 30), 40) } == [])
+        #expect(failures { ($0.payeeWaits, $0.scenario.longestCreditDelay) = (payeeWaits(of: 3), 2) }.count == 2)
+    }
+
+    @Test func aMissingQuorumExcusesCreditsOnlyOnceAndWhileItLasts() {
+        func wait(until end: Double) -> [String] {
+            failures { run in
+                run.payeeWaits = [.init(of: 2, value: "credits", begin: 5, end: end)]
+                run.withoutQuorum = [1, 3].map { .init(of: $0, value: "no quorum", begin: 5, end: 25) }
+            }
+        }
+        #expect(wait(until: 27) == [])
+        #expect(wait(until: 37) == ["credits from shard 2 waited for 12.0 s with a quorum; the limit is 10.0 s"])
     }
 
     @Test func aStalledDiskBlamesHealthyBanks() {

@@ -37,7 +37,7 @@ struct ChaosRunCommand: AsyncParsableCommand {
     @OptionGroup var draw: DrawOptions
     @Option(help: "Inject only the faults with these numbers, as in 1,4.") var only: String?
     @Option(help: "Leave out the faults with these numbers, as in 3.") var without: String?
-    @Flag(help: "Judge no times: no outage, p99 or recovery is too long.") var unlimited = false
+    @Flag(help: "Set no limit on outages, p99 and recovery times.") var unlimited = false
     @Option(in: 1...10_000, help: "The number of runs, each with the next seed, and with a folder of its own in --out.")
     var count: Int?
     @Option(help: "A new directory for the results. Default: chaos/DATE-TIME-NAME", completion: .directory)

@@ -38,6 +38,7 @@ package struct EngineEvent: Sendable {
         case peerLost = "peer_lost"
         case peerSilent = "peer_unresponsive"
         case linkSilent = "link_timeout"
+        case linkSlow = "link_slow"
         case refusedByPeer = "refused_by_peer"
         case connectionRefused = "connection_refused"
         case unreachedByClients = "unreachable_by_clients"
@@ -127,6 +128,7 @@ package struct EngineEvent: Sendable {
             case .peerLost: (.warning, "connection to peer lost")
             case .peerSilent: (.notice, "peer unresponsive; its shards elect other leaders")
             case .linkSilent: (.warning, "link timed out; reconnecting")
+            case .linkSlow: (.warning, "the link to this peer lags far more than the other links")
             case .refusedByPeer: (.error, "peer refuses this node")
             case .connectionRefused: (.warning, "connection refused")
             case .unreachedByClients: (.warning, "clients cannot reach this node; it transfers leadership")

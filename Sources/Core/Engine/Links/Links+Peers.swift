@@ -82,10 +82,16 @@ extension Links {
 
     private func endIfSilent(_ link: Connection) {
         guard linkWatch.isSilent(link, now: now) else { return }
+        reset(link, "does not respond")
+        context.emit(.linkSilent, ["peer": link.authority.summary])
+    }
+
+    /// Ends a connection at once. What waits in it is lost, and the nodes connect again.
+    func reset(_ link: Connection, _ why: String) {
+        guard !link.isClosing else { return }
         link.isClosing = true
         context.effects.abort.append(link.id)
-        noteAbsence(link, "does not respond")
-        context.emit(.linkSilent, ["peer": link.authority.summary])
+        noteAbsence(link, why)
     }
 
     /// Closes connections whose other side sends no hello, or does not read its replies.

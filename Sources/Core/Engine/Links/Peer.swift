@@ -27,6 +27,8 @@ final class Peer {
     private(set) var mark = DiskMark.blank
     private(set) var silence = PeerSilence()
     private(set) var roundTrip = RoundTrip()
+    /// It outlasts the connection.
+    var quality = LinkQuality()
 
     /// The peer's latest report on this connection.
     var report: NodeReport?
@@ -43,8 +45,6 @@ final class Peer {
     var isConnected: Bool { connection != nil }
     /// When the last bytes arrived; `nil` = this process has never been connected to the peer.
     var heardAt: MonotonicTime? { connection?.heardAt ?? heardBefore }
-    /// False if the peer has said that its disk is full, or that clients do not reach it.
-    var mayLead: Bool { notice.map { !$0.isDiskFull && !$0.isUnreached } ?? true }
     /// Whether its replica of a shard has all runs, as far as this node knows.
     func hasAllRuns(of shard: ShardID) -> Bool { notice.map { !$0.lackingRuns.contains(shard) } ?? false }
     /// The version of the directory that this peer has now. After it has lost its disk, that may be less than before.

@@ -10,8 +10,15 @@ package struct RoundTrip: Sendable {
     package private(set) var span: MonotonicTime.Span?
     /// What the peer sent last, and when it came.
     private var heard: (sentAt: MonotonicTime, at: MonotonicTime)?
+    /// The last time that the peer has returned.
+    private var returned = MonotonicTime(0)
 
     package init() {}
+
+    /// Like `span`, but it also grows while the next notice is overdue.
+    func current(now: MonotonicTime) -> MonotonicTime.Span? {
+        span.map { max($0, now - (returned + Limits.heartbeatInterval)) }
+    }
 
     /// What the next notice returns to the peer.
     package func echo(now: MonotonicTime) -> MonotonicTime? { heard.map { $0.sentAt + (now - $0.at) } }
@@ -22,6 +29,7 @@ package struct RoundTrip: Sendable {
     package mutating func hear(sentAt: MonotonicTime, echo: MonotonicTime?, now: MonotonicTime) {
         heard = (sentAt, now)
         guard let echo else { return }
+        returned = echo
         let last = (now - echo).nanoseconds
         // A busy event loop can delay a single notice, so this is a moving average with a weight of 1/8.
         let usual = span?.nanoseconds ?? last

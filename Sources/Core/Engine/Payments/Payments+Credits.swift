@@ -4,9 +4,18 @@ import SuanpanLedger
 enum CreditMessage {
     case batch(CreditBatch)
     case confirmation(CreditConfirmation)
+
+    /// The shards whose leaders send and receive the message.
+    var ends: (sender: ShardID, receiver: ShardID) {
+        switch self {
+        case .batch(let batch): (batch.source, batch.destination)
+        case .confirmation(let confirmation): (confirmation.destination, confirmation.source)
+        }
+    }
 }
 
-/// Sends credit batches and confirmations to the leader of a shard, on this node or on another node.
+/// Sends credit batches and confirmations to the leader of a shard, on this node or on another node. If the link to
+/// that node is cut or slow, a common peer relays them.
 final class CreditExchange: NodePart {
     /// The newest settlement windows that this node has heard of. Credits wait until their window is open here.
     var windows = WindowState.first
@@ -14,52 +23,84 @@ final class CreditExchange: NodePart {
     fileprivate var loopback = DoubleBuffer<CreditMessage>()
     let context: NodeContext
     private let links: Links
+    private let replicas: Replicas
 
-    init(_ context: NodeContext, _ links: Links) {
+    init(_ context: NodeContext, _ links: Links, _ replicas: Replicas) {
         self.context = context
         self.links = links
+        self.replicas = replicas
     }
 
-    /// Returns whether the message was sent. Returns `false` if no leader of `shard` is known or connected. The caller
-    /// then keeps the message and tries again.
-    func deliver(_ message: CreditMessage, to shard: ShardID) -> Bool {
-        guard let leader = links.leaders[shard]?.node else { return false }
-        if leader == me.node {
+    /// Sends a message to the leader of its shard. Returns `false` if there is no way: the caller then keeps the
+    /// message and tries again. A message that was sent may still be lost, so batches are repeated until confirmed.
+    ///
+    /// - Parameter way: any number. It chooses the relay, so messages with the same one stay in order.
+    func deliver(_ message: CreditMessage, way: UInt64) -> Bool {
+        let shard = message.ends.receiver
+        if replicas.groups[shard]?.isLeader == true {
             loopback.waiting.append(message)
             return true
         }
-        guard links.isConnected(to: leader) else { return false }
-        switch message {
-        case .batch(let batch): links.sendFrame(.creditBatch, to: leader) { $0.raw(batch.bytes.bytes) }
-        case .confirmation(let confirmation):
-            links.sendFrame(.creditConfirmation, to: leader) { confirmation.encode(into: &$0) }
+        let leader = links.leaders[shard].flatMap { links.peer($0.node) }
+        // A slow link gets the message too, because a relay with an older program drops it.
+        if let leader { send(message, to: leader.node) }
+        if let leader, isGood(leader), leader.notice?.leads.contains(where: { $0.shard == shard }) == true {
+            return true
         }
+        // This node does not hear of an election beyond a cut link. So any replica there may lead.
+        let hidden = links.peers.filter { peer in
+            !isGood(peer) && (peer === leader || context.map.wanted(shard).contains(peer.node))
+        }
+        let relays = links.peers.filter { relay in
+            isGood(relay) && hidden.contains { relay.notice?.links.contains($0.node) == true }
+        }
+        guard !relays.isEmpty else { return leader?.isConnected == true }
+        let relay = relays[Int(way % UInt64(relays.count))]
+        if relay !== leader { send(message, to: relay.node) }
         return true
+    }
+
+    private func isGood(_ peer: Peer) -> Bool { peer.notice != nil && !peer.quality.isSlow(now: now) }
+
+    private func send(_ message: CreditMessage, to node: NodeID) {
+        switch message {
+        case .batch(let batch): links.sendFrame(.creditBatch, to: node) { $0.raw(batch.bytes.bytes) }
+        case .confirmation(let confirmation):
+            links.sendFrame(.creditConfirmation, to: node) { confirmation.encode(into: &$0) }
+        }
+    }
+
+    /// Passes on a message for a shard that another node leads. It must come from the sending shard's leader, and not
+    /// from another relay, so that it cannot go in circles.
+    fileprivate func relay(_ message: CreditMessage, from node: NodeID) {
+        guard links.leaders[message.ends.sender]?.node == node, let leader = links.leaders[message.ends.receiver]?.node,
+            leader != node, leader != me.node
+        else { return }
+        send(message, to: leader)
     }
 }
 
 extension Payments {
-    func receive(_ message: CreditMessage) {
+    func receive(_ message: CreditMessage, from node: NodeID) {
+        guard replicas.groups.isClearing(message.ends.sender) else { return }
+        guard let leader = leader(of: message.ends.receiver) else { return exchange.relay(message, from: node) }
         switch message {
-        case .batch(let batch) where replicas.groups.isClearing(batch.source):
-            leader(of: batch.destination)?.receive(batch)
-        case .confirmation(let confirmation) where replicas.groups.isClearing(confirmation.destination):
-            leader(of: confirmation.source)?.receive(confirmation)
-        default: break
+        case .batch(let batch): leader.receive(batch)
+        case .confirmation(let confirmation): leader.receive(confirmation)
         }
     }
 
     func deliverLoopback() {
         while !exchange.loopback.isEmpty {
             let messages = exchange.loopback.take()
-            for message in messages { receive(message) }
+            for message in messages { receive(message, from: me.node) }
             exchange.loopback.reuse(messages)
         }
     }
 
     /// A shard has a new leader. All unconfirmed batches must be sent to this leader again.
     func resendCredits(toShard shard: ShardID) {
-        guard shard.rawValue > 0 else { return }
+        guard replicas.groups.isClearing(shard) else { return }
         for source in shardLeaders {
             source.outgoing[Int(shard.rawValue)].target = nil
             source.mayOweCredits = true

@@ -32,7 +32,7 @@ final class Payments: NodePart {
         self.links = links
         self.replicas = replicas
         leaderByShard = Array(repeating: nil, count: replicas.groups.shardCount)
-        exchange = CreditExchange(context, links)
+        exchange = CreditExchange(context, links, replicas)
         hashKey = SipHash(cluster: context.configuration.topology.cluster)
         windowWatch = WindowWatch(context, replicas)
         pageReads = PageReads(context, links)

@@ -1,14 +1,31 @@
 import SuanpanClearingModel
 import SuanpanRaft
 
+/// Why a node should rather not lead, the worst last. A node still leads if no other one has a smaller handicap.
+enum Handicap: Comparable {
+    case none
+    /// Its link to this node is far worse than the others, or was so lately. A node cannot see that of itself.
+    case slowLink
+    /// Its disk is full, or clients do not reach it.
+    case servesNobody
+}
+
 /// Moves leaderships to the nodes that should have them.
 extension Placement {
     /// A replica with more entries than this to apply is *behind*.
     private static let behind = Limits.maximumInflightEntries / 2
 
+    /// The handicap of a node, as far as this node knows.
+    func handicap(of node: NodeID) -> Handicap {
+        if node == me.node { return replicas.isDiskFull || links.clientReach.isUnreached ? .servesNobody : .none }
+        guard let peer = links.peer(node) else { return .servesNobody }
+        if let notice = peer.notice, notice.isDiskFull || notice.isUnreached { return .servesNobody }
+        return peer.quality.isOnProbation(now: now) ? .slowLink : .none
+    }
+
     /// Runs once a second.
     func watch() {
-        if replicas.isDiskFull || links.clientReach.isUnreached { transferAllLeaderships() }
+        if handicap(of: me.node) == .servesNobody { transferAllLeaderships() }
         for shard in replicas.groups.clearing where shard.isReady && shard.missingRunRecords > 0 {
             transferLeadership(of: shard.group, among: replicas.peersWithAllRuns(of: shard.group))
         }
@@ -45,16 +62,17 @@ extension Placement {
     @discardableResult
     func transferLeadership(of group: Group, among nodes: [NodeID]) -> Bool {
         // Clients certainly reach a node that keeps sending them here.
-        func rank(_ follower: FollowerStatus) -> (Int, Int, Int, LogIndex) {
+        func rank(_ follower: FollowerStatus) -> (Int, Int, Int, Int, LogIndex) {
             let peer = links.peer(follower.replica.node)
             return (
                 peer?.notice?.redirected.isEmpty == false ? 1 : 0, peer?.hasAllRuns(of: group.shard) == true ? 1 : 0,
+                handicap(of: follower.replica.node) == .none ? 1 : 0,
                 hasCaughtUp(follower.replica.node, in: group) ? 1 : 0, follower.match
             )
         }
         let fit = group.raft.followerStatus.filter {
             nodes.contains($0.replica.node) && $0.isVoter && $0.state == .replicate
-                && links.peer($0.replica.node)?.mayLead == true
+                && handicap(of: $0.replica.node) < .servesNobody
                 && now - $0.lastHeard < Limits.electionTimeoutMinimum
         }
         guard let target = fit.max(by: { rank($0) < rank($1) })?.replica else { return false }
@@ -68,8 +86,8 @@ extension Placement {
     private func returnPreferredLeaders() {
         for group in replicas.groups.all where group.isLeader && group.wanted.first != me.node {
             guard now - group.lastPreferredTry >= group.preferredBackOff,
-                let target = group.raft.wantsPreferredTransfer, let peer = links.peer(target.node), peer.mayLead,
-                peer.hasAllRuns(of: group.shard), hasCaughtUp(peer.node, in: group)
+                let target = group.raft.wantsPreferredTransfer, let peer = links.peer(target.node),
+                handicap(of: peer.node) == .none, peer.hasAllRuns(of: group.shard), hasCaughtUp(peer.node, in: group)
             else { continue }
             // A shard that clients use does not go to a node that none of them has found yet.
             if peer.notice?.isUntried == true, links.clientReach.isInUse { continue }

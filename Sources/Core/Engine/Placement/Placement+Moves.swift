@@ -18,6 +18,7 @@ extension Placement {
         saveMap()
         followMapWithReplicas()
         sendReports()
+        replaceSlowLeaders()
         // A leader with an old map would move replicas back.
         let number = context.map.number
         guard phase == .running, links.peers.allSatisfy({ $0.report?.mapNumber ?? 0 <= number }) else { return }

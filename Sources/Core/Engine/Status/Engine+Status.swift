@@ -125,6 +125,9 @@ extension Engine {
         links.peers.filter(\.isConnected).compactMap { peer in peer.roundTrip.span.map { (node: peer.node, span: $0) } }
     }
 
+    /// The nodes whose links to this node lag far more than its other links.
+    package var slowPeers: [NodeID] { links.peers.filter { $0.quality.isSlow(now: now) }.map(\.node) }
+
     /// Replies with the description of the cluster. All requests in the same loop iteration get the same bytes, because
     /// it takes long to write them.
     func describeCluster(to reply: ReplyAddress) {
@@ -209,9 +212,13 @@ extension Engine {
     package func windowStatus(of shard: ShardID) -> NodeStatus.Windows? {
         guard let clearing = replicas.groups[shard]?.clearing else { return nil }
         let ledger = clearing.ledger
-        return NodeStatus.Windows(
+        var status = NodeStatus.Windows(
             ledger.windowState, closed: ledger.closedThrough, waitsFor: ledger.awaitedShards,
             halted: payments.stoppedCredits(of: clearing))
+        status.unconfirmedFrom = (1...ledger.shardCount).compactMap {
+            ledger.unconfirmedBatches(to: ShardID(UInt16($0))).first?.sourceIndex.rawValue
+        }.min()
+        return status
     }
 
     // MARK: Values that an owner documents

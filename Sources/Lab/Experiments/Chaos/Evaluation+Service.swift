@@ -4,7 +4,7 @@ import SuanpanText
 import SuanpanWorkload
 
 extension Evaluation {
-    /// Judges what the payers felt: outages, availability and latency.
+    /// Judges what payers and payees felt: outages, availability, latency, and the delay of credits.
     ///
     /// A limit in the scenario's `expect` holds for the whole run, and replaces the usual limit for the same figure.
     /// The usual limits hold only while a shard has its quorum, and not for a load that is meant to be too high.
@@ -13,6 +13,8 @@ extension Evaluation {
         static let outage = 5.0
         static let p99 = 5.0
         static let availability = 99.0
+        /// The usual limit of a delay of credits, or of a window's closing, in seconds.
+        static let creditDelay = 10.0
 
         let run: RunRecord
         let rows: [Row]
@@ -24,7 +26,7 @@ extension Evaluation {
             if run.scenario.load.isIdle { return Finding.merged(doubts) }
             let times = run.ignoresTimes ? [] : rows.flatMap(missedLimits) + longOutages + highLatency
             let missed = Finding.merged(
-                lowAvailability + collapse + times + run.serviceFailures.map { Finding(.failed, $0) })
+                lowAvailability + collapse + times + lateCredits + run.serviceFailures.map { Finding(.failed, $0) })
             guard let flaw = run.baselineFlaw else { return Finding.merged(missed + doubts) }
             // The reader still learns which limits were missed, although the machine may be the reason.
             let text = "this machine did not carry the baseline: \(flaw). Try a rate of \(run.lowerRate.grouped) TPS"
@@ -77,6 +79,24 @@ extension Evaluation {
             guard let limit = expected ?? usual(Self.p99), seconds > limit else { return [] }
             let figure = "p99 \(Fixed(seconds)) s\(expected == nil ? quorumNote : "")"
             return [Finding(.failed, "\(figure); the limit is \(Fixed(limit)) s")]
+        }
+
+        /// The usual limit is so long that it holds on a slow machine too. One shard without a quorum excuses all,
+        /// because they exchange credits with it.
+        private var lateCredits: [Finding] {
+            let expected = run.scenario.longestCreditDelay
+            guard var limit = expected ?? usual(Self.creditDelay) else { return [] }
+            if run.ignoresTimes { limit = max(limit, Self.creditDelay) }
+            return PayeeWaits.Kind.allCases.compactMap { kind in
+                guard
+                    let (shard, seconds) = run.longestWait(
+                        for: kind, without: expected == nil ? run.withoutQuorum : []),
+                    seconds > limit
+                else { return nil }
+                let what = kind == .credits ? "credits from shard \(shard) waited" : "shard \(shard) closed no window"
+                let figure = "\(what) for \(Fixed(seconds, 1)) s\(expected == nil ? quorumNote : "")"
+                return Finding(.failed, "\(figure); the limit is \(Fixed(limit, 1)) s")
+            }
         }
 
         /// The longest outage over the usual limit: of each fault, and of those that belong to no fault.

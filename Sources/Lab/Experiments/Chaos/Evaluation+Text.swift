@@ -21,6 +21,7 @@ extension Evaluation {
         facts.append([
             "", "waits under \(Readable.milliseconds(run.outageResolution * 1_000)) may be usual here, and left out",
         ])
+        if let payees { facts.append(["payees", payees]) }
         // All of the above are figures of the load.
         if run.scenario.load.isIdle { facts = [] }
         facts += zip(["gateways", ""], run.gateways?.lines ?? []).map { [$0, $1] }
@@ -80,6 +81,15 @@ extension Evaluation {
         return "p50 \(times[0]), p99 \(times[1])" + (unknown ? ", or \(times[2]) with those without an outcome" : "")
     }
 
+    /// The longest delays of credits and of a window's closing; `nil` = not measured.
+    var payees: String? {
+        guard run.payeeWaits != nil else { return nil }
+        func longest(_ kind: PayeeWaits.Kind) -> String {
+            run.longestWait(for: kind).map { "\(Fixed($0.seconds, 1)) s" } ?? "none seen"
+        }
+        return "longest delay of credits \(longest(.credits)), of a window \(longest(.window))"
+    }
+
     /// The longest outage, and the longest one that belongs to no fault.
     var outageLines: [String] {
         guard let longest = longestOutage else { return ["none"] }
@@ -96,7 +106,7 @@ extension Evaluation {
     var unjudged: [String] {
         if run.scenario.load.isIdle { return ["without a load, no time and no availability is judged"] }
         let shards = Set(run.withoutQuorum.map(\.of)).sorted()
-        var texts = run.ignoresTimes ? ["no time is judged, because of --unlimited"] : []
+        var texts = run.ignoresTimes ? ["outages and latency are not judged, because of --unlimited"] : []
         if run.isMeantToOverload {
             texts.append("only 'expect' judges a load that is meant to be too high")
         } else if !shards.isEmpty {

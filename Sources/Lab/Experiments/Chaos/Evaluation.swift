@@ -64,6 +64,8 @@ extension Evaluation {
         let availability: Double?
         let unserved: [Availability.Cause: UInt64]
         let p99Ms, longestOutageMs: Double
+        /// `nil` = none was seen.
+        let longestCreditDelaySeconds, longestWindowDelaySeconds: Double?
         let reasons: [String]
         let directory: String
         let seed: UInt64?
@@ -86,7 +88,9 @@ extension Evaluation {
             verdict: verdict, safety: safety, service: service, program: program, mistakes: mistakes,
             availability: run.load.availability.share,
             unserved: run.load.availability.unserved, p99Ms: run.load.p99WaitMs,
-            longestOutageMs: (longestOutage?.seconds ?? 0) * 1_000, reasons: reasons, directory: directory,
+            longestOutageMs: (longestOutage?.seconds ?? 0) * 1_000,
+            longestCreditDelaySeconds: run.longestWait(for: .credits)?.seconds,
+            longestWindowDelaySeconds: run.longestWait(for: .window)?.seconds, reasons: reasons, directory: directory,
             seed: run.seed, sent: run.load.sent,
             accepted: run.accepted, rejected: run.rejected, refused: run.refused, unknown: run.unknown,
             lost: run.lost, duplicated: run.audit?.duplicated, faults: faults, gateways: run.gateways,

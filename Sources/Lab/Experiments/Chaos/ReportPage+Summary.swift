@@ -13,11 +13,12 @@ extension ReportPage {
         }
         let safe = evaluation.safety == .valid ? ["no payment was \(harm)\(recovery)"] : []
         let served = run.load.availability.causes.map { "not served: \($0)" } ?? "every payment was served"
+        let payees = evaluation.payees.map { [$0] } ?? []
         var lead = [
             line("Safety", evaluation.safety, safe + evaluation.safetyFindings.map(\.sentence)),
             line(
                 "Service", evaluation.service,
-                evaluation.serviceFindings.map(\.sentence) + (run.scenario.load.isIdle ? [] : [served])
+                evaluation.serviceFindings.map(\.sentence) + (run.scenario.load.isIdle ? [] : [served] + payees)
                     + evaluation.unjudged),
         ]
         if let verdict = evaluation.program, let program = evaluation.ofProgram {

@@ -17,6 +17,7 @@ final class ClusterSampler: Sendable {
         var last: Sample
         var nodes = RunSpans<NodeID>()
         var leaders = RunSpans<ShardID>()
+        var payees = PayeeWaits()
         /// The nodes whose machines a fault has powered off.
         var poweredOff: Set<NodeID> = []
     }
@@ -56,6 +57,8 @@ final class ClusterSampler: Sendable {
             }
             for shard in sample.status.shards {
                 state.leaders.see(shard.id, shard.leader.map { "\($0)" } ?? "none", at: sample.time)
+                guard shard.leader != nil, let windows = shard.windows else { continue }
+                state.payees.see(shard.id, applied: shard.applied, windows, at: sample.time)
             }
             state.last = sample
         }
@@ -78,6 +81,8 @@ final class ClusterSampler: Sendable {
     var spans: (nodes: [RunRecord.Span<NodeID>], leaders: [RunRecord.Span<ShardID>]) {
         state.withLock { ($0.nodes.all, $0.leaders.all) }
     }
+
+    var payeeWaits: [RunRecord.Span<ShardID>] { state.withLock { $0.payees.all } }
 
     /// A paused process models a machine without power.
     func powerOff(_ nodes: [NodeID]) { state.withLock { $0.poweredOff.formUnion(nodes) } }

@@ -45,6 +45,7 @@ extension Run {
         run.conditions = ["machine": testbed.isElsewhere ? Host.elsewhere : Host.machine]
         if !testbed.isElsewhere { run.conditions["file system"] = FileSystem.of(testbed.workspace.root)?.type }
         (run.nodeSpans, run.leaderSpans) = sampler.spans
+        run.payeeWaits = sampler.payeeWaits
         updateExcuses()
         run.withoutQuorum = quorums.all.filter { $0.value == Self.noQuorum }
         run.acceptedByShard = load.acceptedByShard

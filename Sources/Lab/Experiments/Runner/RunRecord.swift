@@ -172,6 +172,8 @@ package struct RunRecord: Codable, Sendable {
     package var outageResolution = doubtfulWaits.lowerBound
     /// When faults had left a shard no quorum that was alive, connected, and reachable by clients.
     package var withoutQuorum: [Span<ShardID>] = []
+    /// See `PayeeWaits.all`. `nil` = not measured.
+    package var payeeWaits: [Span<ShardID>]?
     /// One for each second.
     package var memory: [Memory] = []
     /// What the nodes logged within a second of the beginning or end of a fault.

@@ -70,13 +70,15 @@ extension ClusterStatus {
             level: health.level, reasons: health.reasons + ["fault injection, \(what): suanpan cluster heal"])
     }
 
-    /// Whether the cluster is healthy, apart from banks, gateways, and blockers that do not stop its shards. A wait for
-    /// the nodes must not wait for those too: a full table or a ledger time that is ahead may last for hours.
+    /// Whether the cluster is healthy, apart from banks, gateways, slow links, and blockers that do not stop its
+    /// shards. A wait for the nodes must not wait for those too: a full table or a ledger time that is ahead may last
+    /// for hours.
     package var isOperational: Bool {
         var status = self
         status.banks = nil
         status.gateways = nil
         status.isCardLinkReady = nil
+        status.badLinks = badLinks?.filter { $0.state != .slow }
         status.blockers = blockers?.filter(\.reason.kind.stopsShard)
         return status.health.level == .healthy
     }
@@ -121,7 +123,7 @@ extension ClusterStatus {
                 $0.state == state && $0.disk == nil && $0.why == nil && !lost($0).isEmpty
             }
         }
-        reasons += silenceReasons + diskReasons + dayReasons + notVotingReasons
+        reasons += silenceReasons + diskReasons + linkReasons(among: accepted.map(\.id)) + dayReasons + notVotingReasons
         reasons += line("catching up") {
             $0.state == .running && $0.notVoting.isEmpty && !isInSync($0) && fetchingRuns($0).isEmpty
         }

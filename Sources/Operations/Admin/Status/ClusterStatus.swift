@@ -83,6 +83,8 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
         package var failoverMs: Double?
         /// True if the leader has been unable to decide for seconds; otherwise `nil`.
         package var isStalled: Bool?
+        /// How far the leader is with windows and credits; `nil` without a leader, and for the directory.
+        package var windows: NodeStatus.Windows?
     }
 
     /// One kind of blocker, with the message of the first shard that has it.
@@ -170,6 +172,8 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
     package var blockers: [Blocked]?
     /// The nodes that may decide payments apart from the cluster. `nil` = none.
     package var splits: [NodeStatus.Split]?
+    /// `nil` = none.
+    package var badLinks: [BadLink]?
     /// The last settled window; `nil` = no node responds.
     package var settledWindow: WindowID?
     /// `nil` = no node that responds knows of a backup.
@@ -237,6 +241,8 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
         var status = ClusterStatus(nodes: nodes, shards: Array(groups.dropFirst()), directory: groups[0])
         if processes == nil { status.isElsewhere = true }
         status.backup = reports.backup
+        let badLinks = badLinks(in: reports)
+        if !badLinks.isEmpty { status.badLinks = badLinks }
         let stopped = reports.stoppedCredits
         if !stopped.isEmpty { status.stoppedCredits = stopped.map(\.text) }
         let blockers = blockers(groups, reports: reports)
@@ -293,7 +299,8 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
             applied: leader?.shard.applied ?? views.map(\.shard.applied).max() ?? 0,
             replicas: replicas, absent: replicas.count < wanted.count ? wanted.filter { !replicas.contains($0) } : nil,
             directoryVersion: leader?.shard.directoryVersion ?? views.map(\.shard.directoryVersion).max() ?? 0,
-            openDays: leader?.shard.openDays, failoverMs: leader?.shard.failoverMs, isStalled: leader?.shard.isStalled)
+            openDays: leader?.shard.openDays, failoverMs: leader?.shard.failoverMs, isStalled: leader?.shard.isStalled,
+            windows: leader?.shard.windows)
     }
 
     /// For each node, the lag of its slowest replica in entries. Only leaders know it. A new leader does not know it

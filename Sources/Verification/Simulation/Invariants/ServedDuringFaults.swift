@@ -8,7 +8,7 @@ import SuanpanClientCore
 struct ServedDuringFaults: Invariant {
     static let rule =
         "while a quorum votes with whole data and right clocks, and the clients reach the nodes, a payment is decided "
-        + "within 5 s, and does not time out at a prompt bank"
+        + "within 5 s, and does not time out at a prompt bank; its credit arrives as soon, also if one link is cut"
     /// In simulated microseconds: the time for a payment, and the time that the cluster gets after each change.
     static let limit: UInt64 = 5_000_000
     private static let settling: UInt64 = 3_000_000
@@ -17,6 +17,8 @@ struct ServedDuringFaults: Invariant {
     private var disturbedAt: UInt64 = 0
     private var open = Deque<(id: TransactionID, shard: ShardID, hasPromptBank: Bool, at: UInt64)>()
     private var undecided: Set<TransactionID> = []
+    /// The last closed batch of each stream of credits, at moments in the last seconds.
+    private var owed = Deque<(source: ShardID, destination: ShardID, batch: UInt64, at: UInt64)>()
 
     /// A fault has begun or ended, or the conditions of the rule do not hold.
     ///
@@ -25,12 +27,24 @@ struct ServedDuringFaults: Invariant {
         disturbedAt = max(disturbedAt, now + delay)
         open = []
         undecided = []
+        owed = []
     }
 
     mutating func sent(_ id: TransactionID, to shard: ShardID, hasPromptBank: Bool, at now: UInt64) {
         guard now >= disturbedAt + Self.settling else { return }
         open.append((id, shard, hasPromptBank, now))
         undecided.insert(id)
+    }
+
+    /// Expects all credits that are in closed batches now. With no shards, it expects no earlier credits either.
+    mutating func expectCredits(among shards: [ShardID], at now: UInt64, _ replay: LiveReplay) {
+        guard !shards.isEmpty, now >= disturbedAt + Self.settling else { return owed = [] }
+        for source in shards {
+            for destination in shards where destination != source {
+                let (closed, applied, _) = replay.stream(from: source, to: destination)
+                if closed > applied { owed.append((source, destination, closed, now)) }
+            }
+        }
     }
 
     mutating func ended(_ id: TransactionID, _ result: RecordResult) {
@@ -49,6 +63,12 @@ struct ServedDuringFaults: Invariant {
             if undecided.contains(id) { return "\(payment) has no decision" }
             guard hasPromptBank, let outcome = replay.decision(of: id, in: shard)?.outcome else { continue }
             if outcome == .reserved || outcome.blamesBank { return "\(payment) is \(outcome.name)" }
+        }
+        while let (source, destination, batch, at) = owed.first, at + Self.limit <= now {
+            owed.removeFirst()
+            tally.checks += 1
+            guard replay.stream(from: source, to: destination).applied < batch else { continue }
+            return "credit batch \(batch) from shard \(source) to \(destination), closed by \(at) µs, is not applied"
         }
         return nil
     }

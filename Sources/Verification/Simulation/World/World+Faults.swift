@@ -71,8 +71,11 @@ extension World {
             let other = Int(random.below(UInt64(network.ends)))
             let delay = random.pick([20_000, 400_000, 3_000_000])
             if other != fault.node, isUp(fault.node), isUp(other) { strikes(.slow) }
-            // Both directions, so that requests and replies can both be late.
-            let ways = [(fault.node, other), (other, fault.node)]
+            // Both directions, so that requests and replies can both be late. Sometimes on all links of the node.
+            var ways = [(fault.node, other), (other, fault.node)]
+            if other < machines.count, random.oneIn(2) {
+                ways = machines.indices.filter { $0 != fault.node }.flatMap { [(fault.node, $0), ($0, fault.node)] }
+            }
             for (from, to) in ways { network.slow(from, to, by: UInt64(delay)) }
             heal(fault) {
                 for (from, to) in ways { self.network.slow(from, to, by: 0) }

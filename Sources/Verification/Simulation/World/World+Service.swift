@@ -21,14 +21,25 @@ extension World {
     /// Runs once in a simulated second.
     func checkService() {
         guard !isHealing, parameters.script == nil, canServe else { return service.disturb(at: now) }
+        let shards = canExchangeCredits ? topology.placements.map(\.shard).filter { !$0.isDirectory } : []
+        service.expectCredits(among: shards, at: now, checker.replay)
         let details = service.judge(at: now, checker.replay)
         checker.report(ServedDuringFaults.self, details)
     }
 
-    private var canServe: Bool {
-        func isClear(_ a: Int, _ b: Int) -> Bool {
-            !network.isPartitioned(a, b) && max(network.delay(a, b), network.delay(b, a)) <= 20_000
+    private func isClear(_ a: Int, _ b: Int) -> Bool {
+        !network.isPartitioned(a, b) && max(network.delay(a, b), network.delay(b, a)) <= 20_000
+    }
+
+    /// Whether any two running nodes have a clear link, or a common peer.
+    private var canExchangeCredits: Bool {
+        let running = machines.filter { $0.engine?.isDropped == false && $0.pausedUntil <= now }.map(\.position)
+        return running.allSatisfy { a in
+            running.allSatisfy { b in running.contains { isClear(a, $0) && isClear($0, b) } }
         }
+    }
+
+    private var canServe: Bool {
         let clientsReachAll = (machines.count..<network.ends).allSatisfy { client in
             !network.isDeaf(client) && machines.allSatisfy { !$0.isUp || isClear(client, $0.position) }
         }

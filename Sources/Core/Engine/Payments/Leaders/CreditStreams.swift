@@ -13,9 +13,11 @@ struct OutgoingProgress {
     /// The highest batch number that was sent to the destination's current leader. Zero means that nothing was sent.
     var sent = BatchNumber.zero
     var lastSent = MonotonicTime(0)
-    /// The node to which the batches were sent. If another node leads the destination, all unconfirmed batches are sent
+    /// The destination's leader when the batches were sent. If another node leads it, all unconfirmed batches are sent
     /// again.
     var target: NodeID?
+    /// Chooses the relay, if the batches need one. Each repetition tries the next, because some may not reach the leader.
+    var way: UInt64 = 0
     /// The highest batch number whose confirmation this leader has put into an entry, applied or not.
     var stagedConfirmation = BatchNumber.zero
     /// The newest confirmation that waits for the next entry. It includes all earlier confirmations.

@@ -16,7 +16,10 @@ extension ShardLeader {
         for source in 1..<incoming.count where incoming[source].owesConfirmation {
             let shard = ShardID(UInt16(source))
             guard let confirmation = ledger.confirmation(for: shard) else { continue }
-            if exchange.deliver(.confirmation(confirmation), to: shard) { incoming[source].owesConfirmation = false }
+            // A confirmation includes all earlier ones, so each may take another way.
+            if exchange.deliver(.confirmation(confirmation), way: context.random.next()) {
+                incoming[source].owesConfirmation = false
+            }
         }
     }
 
@@ -28,10 +31,11 @@ extension ShardLeader {
         if target != outgoing[slot].target || now - outgoing[slot].lastSent >= Limits.creditResendInterval {
             outgoing[slot].target = target
             outgoing[slot].sent = .zero
+            outgoing[slot].way &+= 1
         }
-        guard last > outgoing[slot].sent, target != nil else { return }
+        guard last > outgoing[slot].sent else { return }
         for batch in ledger.unconfirmedBatches(to: destination) where batch.number > outgoing[slot].sent {
-            guard exchange.deliver(.batch(batch), to: destination) else { return }
+            guard exchange.deliver(.batch(batch), way: outgoing[slot].way) else { return }
             outgoing[slot].sent = batch.number
             context.metrics.creditBatchesSent += 1
         }

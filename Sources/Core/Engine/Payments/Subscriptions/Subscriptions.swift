@@ -167,8 +167,11 @@ final class Subscriptions: NodePart {
         let quorum = Quorum.outcome(of: group.raft.membership) {
             $0.node == me.node || isRecent(links.peer($0.node)?.heardAt)
         }
+        // On a full link the leader's notices are as late as its entries, so only the round trip shows the delay.
+        let lag = group.raft.leader.flatMap { links.peer($0.node)?.quality.lag } ?? .zero
         let keepsUp =
-            isRecent(group.raft.leaderHeardAt) && group.catchUp.isPrompt(applied: group.applied, now: now)
+            isRecent(group.raft.leaderHeardAt) && lag < Self.timeout
+            && group.catchUp.isPrompt(applied: group.applied, now: now)
         return quorum == .won && (group.isLeader || keepsUp)
     }
 
