@@ -8,7 +8,8 @@ import SuanpanClientCore
 struct ServedDuringFaults: Invariant {
     static let rule =
         "while a quorum votes with whole data and right clocks, and the clients reach the nodes, a payment is decided "
-        + "within 5 s, and does not time out at a prompt bank; its credit arrives as soon, also if one link is cut"
+        + "within 5 s, and does not time out at a prompt bank; its credit arrives as soon, also if one link is cut; "
+        + "and a leader whose links are all slow is replaced as soon"
     /// In simulated microseconds: the time for a payment, and the time that the cluster gets after each change.
     static let limit: UInt64 = 5_000_000
     private static let settling: UInt64 = 3_000_000
@@ -53,6 +54,12 @@ struct ServedDuringFaults: Invariant {
         case .refused(let code) where code.isTransient: break
         default: undecided.remove(id)
         }
+    }
+
+    /// - Parameter shard: a shard whose leader has only slow links, although its other voters could do without it.
+    func judge(slowLeaderOf shard: ShardID?, at now: UInt64) -> String? {
+        guard let shard, now >= disturbedAt + Self.limit else { return nil }
+        return "shard \(shard) has a leader whose links have been slow since \(disturbedAt) µs"
     }
 
     mutating func judge(at now: UInt64, _ replay: LiveReplay) -> String? {

@@ -6,7 +6,7 @@ package enum FaultKind: String, CaseIterable, Sendable {
     case kill, killAll, powerOff, powerOffAll, crashPoint
     case pause, slowNode
     case isolate, split, ring, oneWay, pair, dataCentre, hunt
-    case resetLinks, halfOpen, slow
+    case resetLinks, halfOpen, slow, slowLinks
     case clock, clocksLeap, clockDrift, clocksBack, clocksWrongAtStart, days
     case diskStall, slowDisk, slowReads, failWrite, failSync, diskFull
     case damage, runDamage, lostFile, oldImage, wipe, emptied

@@ -160,6 +160,7 @@ extension WorldParameters {
         shardQueueRecords = draws.pick("shardQueueRecords", [64, 256, Limits.shardQueueRecords])
         let kinds: [FaultKind] = [
             .diskStall, .diskStall, .slowDisk, .diskFull, .pause, .powerOff, .kill, .isolate, .pair, .oneWay, .slow,
+            .slowLinks, .slowLinks,
         ]
         faultGroups = [FaultGroup(name: "long", count: draws.number("long faults", 1...2), kinds: kinds, isLong: true)]
     }

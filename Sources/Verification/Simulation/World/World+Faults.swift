@@ -71,16 +71,20 @@ extension World {
             let other = Int(random.below(UInt64(network.ends)))
             let delay = random.pick([20_000, 400_000, 3_000_000])
             if other != fault.node, isUp(fault.node), isUp(other) { strikes(.slow) }
-            // Both directions, so that requests and replies can both be late. Sometimes on all links of the node.
-            var ways = [(fault.node, other), (other, fault.node)]
-            if other < machines.count, random.oneIn(2) {
-                ways = machines.indices.filter { $0 != fault.node }.flatMap { [(fault.node, $0), ($0, fault.node)] }
-            }
+            // Both directions, so that requests and replies can both be late.
+            let ways = [(fault.node, other), (other, fault.node)]
             for (from, to) in ways { network.slow(from, to, by: UInt64(delay)) }
             heal(fault) {
                 for (from, to) in ways { self.network.slow(from, to, by: 0) }
                 self.service.disturb(at: self.now, delay: UInt64(delay))
             }
+        case .slowLinks:
+            // The sudden silence is too short for an election, so only a comparison of the links moves a leader.
+            let delay: UInt64 = 100_000
+            let ways = machines.indices.filter { $0 != fault.node }.flatMap { [(fault.node, $0), ($0, fault.node)] }
+            if machine.isUp, !ways.isEmpty { strikes(.slowLinks) }
+            for (from, to) in ways { network.slow(from, to, by: delay) }
+            heal(fault) { for (from, to) in ways { self.network.slow(from, to, by: 0) } }
         case .clock:
             let size = random.pick([5_000, 100_000, 700_000, 5_000_000, 60_000_000])
             let jump = random.oneIn(2) ? Int64(size) : -Int64(size)

@@ -23,12 +23,22 @@ extension World {
         guard !isHealing, parameters.script == nil, canServe else { return service.disturb(at: now) }
         let shards = canExchangeCredits ? topology.placements.map(\.shard).filter { !$0.isDirectory } : []
         service.expectCredits(among: shards, at: now, checker.replay)
-        let details = service.judge(at: now, checker.replay)
+        let details = service.judge(at: now, checker.replay) ?? service.judge(slowLeaderOf: slowlyLedShard, at: now)
         checker.report(ServedDuringFaults.self, details)
     }
 
     private func isClear(_ a: Int, _ b: Int) -> Bool {
         !network.isPartitioned(a, b) && max(network.delay(a, b), network.delay(b, a)) <= 20_000
+    }
+
+    /// Only a world's first fault counts: a node that starts during a fault takes the delay for a distance.
+    private var slowlyLedShard: ShardID? {
+        guard begun.count == 1, injected[.slowLinks] == 1 else { return nil }
+        return topology.placements.map(\.shard).first { shard in
+            guard let leader = leader(of: shard), machines[leader].engine?.membership(of: shard).voters.count ?? 0 >= 3
+            else { return false }
+            return machines.indices.allSatisfy { $0 == leader || !isClear(leader, $0) }
+        }
     }
 
     /// Whether any two running nodes have a clear link, or a common peer.
