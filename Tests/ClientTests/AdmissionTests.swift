@@ -71,15 +71,29 @@ struct AdmissionTests {
         #expect(shed.isEmpty && world.cluster.decided.count == offeredAt.count)
     }
 
-    @Test(arguments: [200, 400], [1, 3])
+    @Test(arguments: [(200, 1), (200, 3), (400, 1)])
     mutating func aLongerWayIsNoQueue(milliseconds: Int, rate: Int) {
+        lengthenTheWay(by: milliseconds, rate: rate)
+        run(5_000, offering: [1: rate])
+        #expect(shed.count == 0 && world.core.waitingRequests == 0)
+    }
+
+    @Test(arguments: [(200, 10), (400, 3)])
+    mutating func aLongerWayThatFillsTheWindowShedsOnlyAtFirst(milliseconds: Int, rate: Int) {
+        lengthenTheWay(by: milliseconds, rate: rate)
+        run(4_000, offering: [1: rate])
+        world.completions = []
+        run(4_000, offering: [1: rate])
+        #expect(shed.count == 0 && world.core.waitingRequests == 0)
+    }
+
+    private mutating func lengthenTheWay(by milliseconds: Int, rate: Int) {
+        capacity = 100
         world.cluster.outcome = { _ in .reserved }
         world.cluster.responseDelay = 50
         run(3_000, offering: [1: rate])
         latency = milliseconds
         world.cluster.responseDelay = UInt16(50 + milliseconds * 3 / 2)
-        run(10_000, offering: [1: rate])
-        #expect(shed.count == 0 && world.core.waitingRequests == 0)
     }
 
     @Test mutating func aSlightOverloadIsNoLongerWay() throws {

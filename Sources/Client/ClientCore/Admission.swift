@@ -103,10 +103,11 @@ struct Admission {
         replyBase = min(replyBase, sample.least)
         // This client causes no queue with so little under way. So the disk or the network has become slower.
         if window <= Self.smallestWindow { replyBase += (sample.least - replyBase) / 4 }
-        if detour.isFound(wait: sample.least, base: replyBase, isWindowFull: sample.peak >= window) {
-            // The response of a bank passes the log too.
-            responseBase += sample.least - replyBase
-            replyBase = sample.least
+        if let base = detour.newBase(wait: sample.least, base: replyBase, isWindowFull: sample.peak >= window) {
+            // The response of a bank takes the same way through the log.
+            responseBase = max(responseBase + base, replyBase) - replyBase
+            replyBase = base
+            window = max(window, rate * (Span(nanoseconds: replyBase + responseBase) + Self.target).milliseconds)
         }
         var base = replyBase
         var measured = sample.sum / sample.count

@@ -17,8 +17,9 @@ struct LinkQuality {
     private static let patience = Span.seconds(1)
     /// A link counts as slow for this long after its lag, because a new connection begins with an empty queue.
     private static let memory = Span.seconds(3)
-    /// The round trip between the most distant cities. A link that has stayed within it for so long is just far.
+    /// The round trip between the most distant cities.
     private static let longestUsual = Span.milliseconds(2 * UInt64(Limits.cityDistance.upperBound))
+    /// After this time, a lag is taken for the distance of a new route.
     private static let habituation = Span.seconds(600)
 
     /// It is never above `longestUsual`, because a node may start during a fault.

@@ -42,8 +42,8 @@ extension Placement {
         if isReplaced { links.reset(link, "its link is slow") }
     }
 
-    /// Lets a peer on probation send the new entries of the groups that it has lost, as their leader would. So it passes
-    /// its probation only if its link carries that load. The replies repair nothing, and are dropped.
+    /// Lets a peer on probation send the new entries of the groups that it has lost, as their leader would. So it
+    /// passes its probation only if its link carries that load. The replies repair nothing, and are dropped.
     ///
     /// - Parameter report: the report that follows `peer.report`.
     func requestTrialLoad(of peer: Peer, upTo report: NodeReport) {

@@ -215,19 +215,24 @@ extension World {
         // is idempotent.
         if let reply = call.result.reply(as: DirectoryChangeReply.self) {
             // A recovered directory may have lost the participant that a change names.
-            func isLost(_ change: DirectoryChange) -> Bool {
+            func isLost(_ change: DirectoryChange, _ error: DirectoryError) -> Bool {
                 let participant: ParticipantID
-                switch change {
-                case .profile(let profile): participant = profile.participant
-                case .block(let block): participant = block.participant
+                switch (change, error) {
+                case (.profile(let profile), .unknownParticipant): participant = profile.participant
+                case (.block(let block), .unknownParticipant): participant = block.participant
+                case (.merchant(let merchant), .unknownAcquirer): participant = merchant.acquirer
+                case (.defaulted(let id, _), .unknownDebtor), (.standIn(let id, _), .unknownDebtor): participant = id
+                case (.permission(let permission), .unknownInstructing): participant = permission.instructing
+                case (.permission(let permission), .unknownDebtor):
+                    guard case .one(let debtor) = permission.debtors else { return false }
+                    participant = debtor
                 default: return false
                 }
                 return map.lostIn(.directory) > .zero
                     && checker.replay.version(of: participant).map { $0 > reply.version } ?? true
             }
             let isRight = reply.failures.allSatisfy {
-                $0.error == .identifierTaken
-                    || $0.error == .unknownParticipant && isLost(simulatedOperator.changes[$0.change])
+                $0.error == .identifierTaken || isLost(simulatedOperator.changes[$0.change], $0.error)
             }
             if !isRight {
                 fail("DirectoryTakesChanges", "the directory accepts every valid change", "\(reply.failures)")

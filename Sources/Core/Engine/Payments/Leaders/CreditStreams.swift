@@ -16,7 +16,7 @@ struct OutgoingProgress {
     /// The destination's leader when the batches were sent. If another node leads it, all unconfirmed batches are sent
     /// again.
     var target: NodeID?
-    /// Chooses the relay, if the batches need one. Each repetition tries the next, because some may not reach the leader.
+    /// Chooses the relay, if one is needed. Each repetition tries the next, because some may not reach the leader.
     var way: UInt64 = 0
     /// The highest batch number whose confirmation this leader has put into an entry, applied or not.
     var stagedConfirmation = BatchNumber.zero
