@@ -79,7 +79,12 @@ struct Admission {
     }
 
     /// The leader has replied to an admitted request after `wait`, and has reserved so many of its payments.
-    mutating func replied(after wait: Span, reserved count: Int, responseDelay: Span, now: MonotonicTime) {
+    ///
+    /// - Parameter isRetry: whether the reply may belong to an earlier try. Then `wait` may be too short, and must not
+    ///   lower the base (Karn's algorithm).
+    mutating func replied(
+        after wait: Span, isRetry: Bool = false, reserved count: Int, responseDelay: Span, now: MonotonicTime
+    ) {
         if now != repliedAt { advance(to: now) }
         if now - repliedAt > Self.burstWait { servesSince = now }
         repliedAt = now
@@ -88,7 +93,7 @@ struct Admission {
         let delay = wait.nanoseconds
         sample.sum = sample.sum + delay
         sample.count += 1
-        sample.least = min(sample.least, delay)
+        if !isRetry { sample.least = min(sample.least, delay) }
     }
 
     /// The client is not told when a reserved payment ends. So each counts for about the response delay.
@@ -99,7 +104,7 @@ struct Admission {
             reserved = elapsed < delay ? reserved * (1 - elapsed / delay) : 0
             decayedAt = now
         }
-        guard now - sample.began >= Self.period, sample.count > 0 else { return }
+        guard now - sample.began >= Self.period, sample.least < .max else { return }
         replyBase = min(replyBase, sample.least)
         // This client causes no queue with so little under way. So the disk or the network has become slower.
         if window <= Self.smallestWindow { replyBase += (sample.least - replyBase) / 4 }

@@ -63,6 +63,7 @@ extension ClientCore {
         guard slab.entries[Int(slot)].admitted > 0 else { return }
         admissions[Int(slab.entries[Int(slot)].route)].replied(
             after: now - slab.entries[Int(slot)].sentAt,
+            isRetry: slab.entries[Int(slot)].inDoubt || slab.entries[Int(slot)].mayBeLogged,
             reserved: (0..<decisions.count).count { decisions[$0].outcomeCode == Outcome.reserved.rawValue },
             responseDelay: .milliseconds(UInt64(decisions.responseDelay)), now: now)
     }
