@@ -59,7 +59,8 @@ extension RealProcesses {
 
         for node in [1, 2] { try cluster.cut(3, node) }
         let degraded = """
-            degraded: node 3 is not voting in the directory and shards 1 2
+            degraded: the links of node 3 to nodes 1, 2 are cut: check its network
+            node 3 is not voting in the directory and shards 1 2
               it has no leader: start the other nodes, or repair the network
 
             """
