@@ -1,8 +1,9 @@
 import Foundation
+import SuanpanClearingModel
 import Testing
 
 struct GatewayBatchTests {
-    private let today = Payment(sequence: 1).id.day
+    private var today: BusinessDay { Payment(sequence: 1).id.day }
 
     /// Each row pays CNY 1.00.
     private func file(_ date: String, _ references: [String], to creditor: String = "3002") -> String {

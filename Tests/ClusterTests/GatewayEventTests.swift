@@ -183,6 +183,7 @@ extension RealProcesses {
         // The gateway's own clock stays, and it takes ids up to three days ahead.
         let later = Payment(sequence: 1).id.day.next.next.next.compactText
         var day = Payment(sequence: 1).id.day
+        try cluster.closeYesterday()
         for _ in 1...3 {
             day = day.next
             try cluster.mustRun(["cluster", "clock", "1", "--ahead", "24h"])

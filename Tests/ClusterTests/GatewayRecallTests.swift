@@ -160,6 +160,7 @@ struct GatewayRecallTests {
         try cluster.mustRun(["window", "cut-off"])
         try cluster.mustRun(["settle"])
         var day = Payment(sequence: 1).id.day
+        try cluster.closeYesterday()
         for _ in 1...3 {
             day = day.next
             try cluster.mustRun(["cluster", "clock", "1", "--ahead", "24h"])

@@ -55,6 +55,15 @@ final class LocalCluster {
         if date.timeIntervalSinceNow < 240 { Thread.sleep(until: date) }
     }()
 
+    /// The previous business day stays open until 02:00. In those hours, this moves the clock of the only node past
+    /// that time, so that each further jump of 24 hours closes the day before it.
+    func closeYesterday() throws {
+        let midnight = Payment(sequence: 1).id.day.start(offsetMinutes: 480)
+        guard Date().timeIntervalSince1970 < Double(midnight.milliseconds) / 1_000 + 2 * 3_600 else { return }
+        try mustRun(["cluster", "clock", "1", "--ahead", "2h"])
+        try restart(.node(1))
+    }
+
     /// A directory without a cluster.
     ///
     /// - Parameter diskMegabytes: puts the cluster on a file system of its own of this size, in memory and seen by its
