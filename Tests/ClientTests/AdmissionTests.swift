@@ -71,7 +71,7 @@ struct AdmissionTests {
         #expect(shed.isEmpty && world.cluster.decided.count == offeredAt.count)
     }
 
-    @Test(arguments: [(200, 1), (200, 3), (400, 1)])
+    @Test(arguments: [(200, 1), (200, 3), (400, 1), (400, 3)])
     mutating func aLongerWayIsNoQueue(milliseconds: Int, rate: Int) {
         lengthenTheWay(by: milliseconds, rate: rate)
         run(5_000, offering: [1: rate])
