@@ -46,6 +46,15 @@ def message():
     return f"PUT /v1/messages/{name}/{hashlib.sha256(body).hexdigest()}", body
 
 
+def payments(text):
+    customer = {"account": "1", "name": text[:140]}
+    items = [order(id=f"{OWN}-{reference}", text=text, debtor=customer, creditor={"participant": 3002, **customer})
+             for reference in new(1_000)]
+    return "POST /v1/payments", b'{"payments": [%s]}' % b",".join(items)
+
+
+MISTAKES = json.dumps({"payments": [{"id": f"{OWN}-1"} | {f"k{number}": {} for number in range(160)}] * 1_000}).encode()
+APPROVALS = json.dumps({"responses": [{"id": f"{OWN}-{number}", "approved": True} for number in range(1_000)]}).encode()
 PAYMENT = order(creditor={"participant": 3002})
 QUERIES = document("pacs.028.001.03", "FIToFIPmtStsReq",
                    [f"<TxInf><OrgnlTxId>{number}</OrgnlTxId></TxInf>" for number in range(1, 1001)])
@@ -70,6 +79,9 @@ FLOODS = {
     "quote": lambda: ("POST /v1/quotes", json.dumps({f"k{number}": 1 for number in range(1_300)}).encode()),
     "exchange": lambda: (f"GET /v1/exchanges/{OWN}-1", b""),
     "payment": lambda: (f"PUT /v1/payments/{OWN}-{new()[0]}", PAYMENT),
+    "payments, 1,000 each": lambda: payments("x" * 420),
+    "payments, all wrong": lambda: ("POST /v1/payments", MISTAKES),
+    "approvals, 1,000 each": lambda: ("POST /v1/authorisations", APPROVALS),
     "cancellation": lambda: (f"PUT /v1/payments/{OWN}-{new()[0]}/cancellation", b""),
     "refund": lambda: (f"PUT /v1/refunds/{OWN}-{new()[0]}", order(original=f"1-1-{DAY}-1", originalAmount="1")),
     "agreement": lambda: (f"PUT /v1/agreements/3002-{FLOODER}-{DAY}-{new()[0]}",

@@ -32,10 +32,33 @@ private let yuan = CurrencyCode(letters: "CNY")!
 private func check(_ submission: Submission) {
     let stored = Message(bytes: submission.bytes, of: submission.record, key: key)
     precondition(stored == submission.message, "a stored message is read as another")
-    _ = JSON.bytes(PaymentView(submission, nil))
+    precondition((try? JSONValue(JSONWriter.bytes(PaymentView(submission, nil)))) != nil, "a reply is no JSON")
+}
+
+/// Jansson must read each written text back. Stored digests were made with Foundation, so its bytes must be the same.
+private func checkWriter(with text: String) {
+    let written = JSONWriter.bytes(text)
+    guard case .text(let read) = try? JSONValue(written) else { preconditionFailure("the writer makes no JSON") }
+    precondition(read.utf8.elementsEqual(text.utf8) && written == JSON.bytes(text), "the writer changes a text")
+}
+
+/// A bulk request must have the items that Jansson finds in the whole body.
+private func checkItems(of bytes: [UInt8]) {
+    let items = (try? BulkRequest(bytes, list: "payments"))?.items(PaymentOrder.self)
+    guard case .object(let fields) = try? JSONValue(bytes), bytes.count <= Message.maximumBytes else { return }
+    guard fields.count == 1, case .list(let list) = fields["payments"], (1...1_000).contains(list.count) else {
+        return precondition(items == nil, "another body passes for a bulk request")
+    }
+    let ids = list.map { item -> PaymentID? in
+        if case .object(let fields) = item, case .text(let id) = fields["id"] { PaymentID(id) } else { nil }
+    }
+    precondition(items?.map { try? $0.id.get() } == ids, "the items differ from Jansson's")
 }
 
 private func json(_ bytes: [UInt8]) throws {
+    checkWriter(with: String(decoding: bytes, as: UTF8.self))
+    checkItems(of: bytes)
+    checkItems(of: Array(#"{"payments":["#.utf8) + bytes + Array("]}".utf8))
     // As console and nodes read their requests.
     _ = try? JSON.decode([String: Int].self, from: bytes)
     _ = try? JSON.decode([UInt64].self, from: bytes)

@@ -141,7 +141,7 @@ struct RequestTests {
                 "#/amount", "#/ammount", "#/currency", "#/debtor", "#/text", "#/a~1b~0", "#/creditor/participant",
                 "#/creditor/account", "#/creditor/name", "#/creditor/iban",
             ])
-        let text = JSON.text(problem)
+        let text = JSONWriter.text(problem)
         #expect(problem.status == 422 && text.contains("did you mean 'amount'") && !text.contains("secret"))
     }
 

@@ -56,7 +56,7 @@ struct WalletOrderTests {
             Message(bytes: source.bytes, of: record, key: key, providers: providers)
         }
         #expect(message(of: source.record) == source.message)
-        let view = JSON.text(PaymentView(destination, nil, message: message(of: destination)))
+        let view = JSONWriter.text(PaymentView(destination, nil, message: message(of: destination)))
         for part in [
             #""id":"\#(destination.id)""#, #""sourceLeg":"3-3-20261123-42""#, #""merchant":"5005""#,
             #""bill":"INV-1""#, #""debtor":{"name":"Zoë","participant":5}"#, #""amount":"7750""#,
@@ -88,7 +88,7 @@ struct WalletOrderTests {
             var message = try #require(Message(bytes: source.bytes, of: destination, key: key, providers: providers))
             #expect(message.destination?.merchantID == self.shop.id)
             message.checkMerchant(shop, paidBy: destination)
-            return JSON.text(PaymentView(destination, nil, message: message)).contains("merchant")
+            return JSONWriter.text(PaymentView(destination, nil, message: message)).contains("merchant")
         }
         var (otherAccount, otherAcquirer) = (shop, shop)
         (otherAccount.account, otherAcquirer.acquirer) = (7, ParticipantID(1))

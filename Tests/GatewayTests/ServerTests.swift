@@ -159,6 +159,16 @@ struct ServerTests {
         }
     }
 
+    @Test func theRateCountsItems() async throws {
+        try await RunningServer.run(limits: { $0.requestsPerSecond = 2 }) { server in
+            let body = #"{"payments": [\#(String(repeating: "{},", count: 999)){}]}"#
+            let caller = try await server.connect(
+                as: 7, sending: request("POST /v1/payments", body: body) + request("GET /"))
+            try await RunningServer.until { caller.statuses.count == 2 }
+            #expect(caller.statuses == [200, 429])
+        }
+    }
+
     @Test func silentConnectionsKeepNobodyOut() async throws {
         try await RunningServer.run(limits: { ($0.handshakes, $0.http.timeout) = (2, .seconds(60)) }) { server in
             let silent = [try await server.connect(with: nil), try await server.connect(with: nil)]

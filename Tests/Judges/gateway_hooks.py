@@ -27,7 +27,14 @@ def before_call(context, case, kwargs):
         case.path_parameters[name] = known[name]
     if "participant" in (case.query or {}):
         case.query["participant"] = PAYER
-    if isinstance(case.body, dict) and "currency" in case.body:
-        case.body["currency"] = "CNY"
-        if isinstance(case.body.get("creditor"), dict):
-            case.body["creditor"]["participant"] = int(PAYEE)
+    if not isinstance(case.body, dict):
+        return
+    items = case.body.get("payments") or case.body.get("responses")
+    items = [item for item in items if isinstance(item, dict)] if isinstance(items, list) else []
+    for number, item in enumerate(items):
+        item["id"] = f"{PAYER}-{PAYER}-{DAY}-r{(draw + number) % 23}"
+    for order in [case.body, *items]:
+        if "currency" in order:
+            order["currency"] = "CNY"
+            if isinstance(order.get("creditor"), dict):
+                order["creditor"]["participant"] = int(PAYEE)

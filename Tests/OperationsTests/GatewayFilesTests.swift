@@ -34,6 +34,7 @@ struct GatewayFilesTests {
         (file.hosts, file.store, file.logFormat) = (["pay.example.com", "::1"], "postgresql://u:#%22@h/d?a=b", .json)
         file.exchange = .init(participants: [ParticipantID(1), ParticipantID(3)])
         file.exchange?.file = "/var/lib/a b.sqlite"
+        (file.messageGiBPerDay, file.requestsPerSecond) = (400, 50)
         for one in [file, GatewayFile()] { #expect(try GatewayFile(text: one.text, file: "g") == one) }
     }
 

@@ -3,22 +3,38 @@
 eval "$(suanpan cluster env)"; suanpan gateway add $SUANPAN_PARTICIPANT --no-stand-in; python3 bank.py
 suanpan chaos run integration -- python3 bank.py
 """
-import json, os, requests, sqlite3, sys, time
+import json, os, requests, sqlite3, sys, threading, time
 
 env = os.environ
 gateway, journal = env["SUANPAN_GATEWAY"], env.get("SUANPAN_JOURNAL", "bank.jsonl")
 tls = {"cert": (env["SUANPAN_CERT"], env["SUANPAN_KEY"]), "verify": env["SUANPAN_CA"]}
+session = requests.Session()  # It keeps its connections. A TLS handshake costs more than a payment.
 ACCOUNTS = {"6222 0212 3456 7890"}
 
 def call(method, path, ends=(200,), **more):
     while True:  # No reply, 202, 429 and 503 decide nothing: send the same request again.
         try:
-            reply = requests.request(method, f"{gateway}/v1/{path}", timeout=60, **more, **tls)
+            reply = session.request(method, f"{gateway}/v1/{path}", timeout=60, **more, **tls)
             if reply.status_code in ends: return reply.json()
-            if reply.status_code not in (202, 429, 503): sys.exit(reply.text)  # 410: reconcile, since events are lost
+            if reply.status_code not in (202, 429, 503):  # After 410, events are lost: reconcile the statements.
+                print(reply.text, file=sys.stderr)
+                os._exit(1)  # It ends both threads.
         except requests.RequestException as error: print(f"{method} {path}: {type(error).__name__}", file=sys.stderr)
         time.sleep(1)
 
+def decide(payment):  # A request may come twice. An approval books nothing: the event `credit` follows.
+    if payment["authorisedBy"] == "debtor": return {"approved": False, "reason": "debitDeclined"}
+    if payment["creditor"].get("account") in ACCOUNTS: return {"approved": True}
+    return {"approved": False, "reason": "creditorAccountUnknown"}
+
+def authorise():  # In a thread of its own, so that no request waits while credits are booked.
+    while True:
+        payments = [request["payment"] for request in call("GET", "authorisations", params={"wait": 30})["requests"]]
+        responses = [{"id": payment["ledgerId"], **decide(payment)} for payment in payments]
+        # After 202, the next poll repeats the requests that are still open, together with the new ones.
+        if responses: call("POST", "authorisations", ends=(200, 202), params={"wait": 0}, json={"responses": responses})
+
+threading.Thread(target=authorise, daemon=True).start()
 books = sqlite3.connect(os.path.join(os.path.dirname(journal), "bank.sqlite"))
 books.executescript("""CREATE TABLE IF NOT EXISTS entries (ledgerId PRIMARY KEY, id, type, account, amount);
     CREATE TABLE IF NOT EXISTS cursor AS SELECT NULL AS next""")
@@ -27,13 +43,7 @@ while True:
     page = call("GET", "events", params={"after": cursor, "wait": 30})
     with books:  # The entries and the cursor are one transaction. An event may still come twice.
         for kind, payment in [(event["type"], event.get("payment")) for event in page["events"]]:
-            if kind == "authorisationRequest":  # An approval books nothing: the event `credit` follows.
-                reason = ("debitDeclined" if payment["authorisedBy"] == "debtor" else
-                          None if payment["creditor"].get("account") in ACCOUNTS else "creditorAccountUnknown")
-                path = f"payments/{payment['ledgerId']}/authorisation"
-                response = {"approved": False, "reason": reason} if reason else {"approved": True}
-                call("PUT", path, ends=(200, 404, 410), json=response)  # 404, 410: the request is over
-            elif kind in ("debit", "credit"):
+            if kind in ("debit", "credit"):
                 account = payment["debtor" if kind == "debit" else "creditor"].get("account")
                 if "original" in payment:  # Anybody can name any original and account: only the books know them.
                     query = "SELECT max(account) FROM entries WHERE ? IN (id, ledgerId) AND type <> ?"

@@ -9,6 +9,7 @@ import requests
 env = os.environ
 me, journal = env["SUANPAN_PARTICIPANT"], env.get("SUANPAN_JOURNAL", "payer.jsonl")
 tls = {"cert": (env["SUANPAN_CERT"], env["SUANPAN_KEY"]), "verify": env["SUANPAN_CA"]}
+session = requests.Session()  # It keeps its connections. A TLS handshake costs more than a payment.
 orders = sqlite3.connect(os.path.join(os.path.dirname(journal), "payer.sqlite"), isolation_level=None)
 orders.execute("CREATE TABLE IF NOT EXISTS orders (reference PRIMARY KEY, id)")
 PAYMENT = {"amount": "5200", "currency": "CNY", "text": "Tea", "authorisedBy": "creditor", "authorisationTimeout": 30,
@@ -21,7 +22,7 @@ def believe(**line):
 def call(method, path, body=None):
     """Returns None after no reply, 202, 429 or 503. They say nothing about a payment."""
     try:
-        reply = requests.request(method, f"{env['SUANPAN_GATEWAY']}/v1/{path}", json=body, timeout=5, **tls)
+        reply = session.request(method, f"{env['SUANPAN_GATEWAY']}/v1/{path}", json=body, timeout=5, **tls)
         if reply.status_code == 200:
             return reply.json()
         if reply.status_code not in (202, 429, 503):

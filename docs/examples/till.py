@@ -10,12 +10,13 @@ import os, requests, sys, time
 env = os.environ
 gateway, me = env["SUANPAN_GATEWAY"], env["SUANPAN_PARTICIPANT"]
 tls = {"cert": (env["SUANPAN_CERT"], env["SUANPAN_KEY"]), "verify": env["SUANPAN_CA"]}
+session = requests.Session()  # It keeps its connections. A TLS handshake costs more than a payment.
 patience = float(sys.argv[1])
 
 def call(method, path, body=None, ends=(200,), **query):
     while True:  # No reply, 202, 429 and 503 decide nothing: send the same request again.
         try:
-            reply = requests.request(method, f"{gateway}/v1/{path}", json=body, params=query, timeout=5, **tls)
+            reply = session.request(method, f"{gateway}/v1/{path}", json=body, params=query, timeout=5, **tls)
             if reply.status_code in ends: return reply.json()
             if reply.status_code not in (202, 429, 503): raise RuntimeError(reply.text)
         except requests.RequestException as error: print(f"{method} {path}: {type(error).__name__}", file=sys.stderr)

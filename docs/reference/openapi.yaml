@@ -9,8 +9,8 @@ info:
     until you get 200. No other status says that a payment has failed: an earlier try may have been accepted.
 
     Amounts are whole minor units, as strings: `"5200"` is CNY 52.00. Errors are problem details of RFC 9457.
-    A field that is `null` counts as absent. A repeated key is refused. A file, in XML or CSV, is sent as its bytes,
-    with any `Content-Type`.
+    A field that is `null` counts as absent, and so does an optional text, name or account that is empty. A repeated
+    key is refused. A file, in XML or CSV, is sent as its bytes, with any `Content-Type`.
 servers:
   - url: /
 security:
@@ -55,6 +55,106 @@ paths:
         "410": {$ref: "#/components/responses/Expired"}
         "429": {$ref: "#/components/responses/Later"}
         "503": {$ref: "#/components/responses/Later"}
+
+  /v1/payments:
+    post:
+      operationId: payMany
+      summary: Send up to 1,000 payments
+      description: |
+        Each item is the body of `PUT /v1/payments/{id}` with its `id`, and gets the result that it would get there.
+        Retry it either way. The body has at most 2 MiB. **An error of the whole request says nothing about an item.**
+      parameters:
+        - $ref: "#/components/parameters/wait"
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [payments]
+              properties:
+                payments:
+                  type: array
+                  minItems: 1
+                  maxItems: 1000
+                  items: {$ref: "#/components/schemas/PaymentItem"}
+      responses:
+        "200": {$ref: "#/components/responses/Results"}
+        "202": {$ref: "#/components/responses/Results"}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/Refused"}
+        "422": {$ref: "#/components/responses/Refused"}
+        "429": {$ref: "#/components/responses/ItemsLater"}
+        "503": {$ref: "#/components/responses/ItemsLater"}
+
+  /v1/authorisations:
+    get:
+      operationId: getAuthorisationRequests
+      summary: Read your open authorisation requests, and wait for one
+      description: |
+        Any gateway has them, and they wait behind no other event. There is no cursor: a request comes again until it
+        is answered or over, and may come for a moment longer. So hold the funds of each `ledgerId` once, and pause
+        before the next poll if you leave a request open. Book payments from `/v1/events`.
+      parameters:
+        - name: participant
+          in: query
+          description: Needed if your certificate names several.
+          schema: {$ref: "#/components/schemas/Participant"}
+        - name: wait
+          in: query
+          description: How many seconds to wait if no request is open. An empty page may come earlier.
+          schema: {type: integer, minimum: 0, maximum: 60, default: 0}
+        - name: format
+          in: query
+          description: With `iso20022`, a request to the creditor has its pacs.008 too.
+          schema: {type: string, enum: [json, iso20022], default: json}
+      responses:
+        "200":
+          description: Up to 1,000 events `authorisationRequest`. Those that this gateway has not shown yet come first.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [requests]
+                properties:
+                  requests: {type: array, items: {$ref: "#/components/schemas/Event"}}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "429": {$ref: "#/components/responses/Later"}
+        "503": {$ref: "#/components/responses/Later"}
+    post:
+      operationId: authoriseMany
+      summary: Respond to up to 1,000 authorisation requests
+      description: |
+        Each item is the body of `PUT /v1/payments/{id}/authorisation` with its `id`, and gets the result that it would
+        get there. The body has at most 512 KiB. **An error of the whole request says nothing about an item.**
+      parameters:
+        - $ref: "#/components/parameters/wait"
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [responses]
+              properties:
+                responses:
+                  type: array
+                  minItems: 1
+                  maxItems: 1000
+                  items: {$ref: "#/components/schemas/AuthorisationItem"}
+      responses:
+        "200": {$ref: "#/components/responses/Results"}
+        "202": {$ref: "#/components/responses/Results"}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "413": {$ref: "#/components/responses/Refused"}
+        "422": {$ref: "#/components/responses/Refused"}
+        "429": {$ref: "#/components/responses/ItemsLater"}
+        "503": {$ref: "#/components/responses/ItemsLater"}
 
   /v1/payments/{id}/authorisation:
     put:
@@ -1028,7 +1128,9 @@ components:
       name: id
       in: path
       required: true
-      description: The acquirer twice, the business day, and the bill's name of up to 25 characters.
+      description: |
+        The acquirer twice, the business day, and the bill's name of up to 25 characters, which is all that a QR code
+        holds. A UUID fits in base64url without padding.
       schema: {$ref: "#/components/schemas/Id"}
     id:
       name: id
@@ -1057,6 +1159,17 @@ components:
       content:
         application/json:
           schema: {$ref: "#/components/schemas/Payment"}
+    Results:
+      description: |
+        One result for each item, in their order. **200 does not say that any item is paid.** The status is 202 if some
+        item has 202, 429 or 503: send those items again after a second, or the whole request.
+      content:
+        application/json:
+          schema:
+            type: object
+            required: [results]
+            properties:
+              results: {type: array, items: {$ref: "#/components/schemas/ItemResult"}}
     Notice:
       description: The notice. After 202, send the same request again.
       content:
@@ -1119,11 +1232,15 @@ components:
           schema: {$ref: "#/components/schemas/Problem"}
     Later:
       description: This request has decided nothing; an earlier one may have. Send it again.
-      headers:
+      headers: &retryAfter
         Retry-After:
           required: true
           description: Seconds.
           schema: {type: integer}
+      content: *problem
+    ItemsLater:
+      description: Any item may have been decided, by this request or by an earlier one. Send them again.
+      headers: *retryAfter
       content: *problem
 
   schemas:
@@ -1145,7 +1262,7 @@ components:
     Sum: {type: string, description: Whole minor units., pattern: "^-?[0-9]+$"}
     Number: {type: string, description: A number of 64 bits., pattern: "^[1-9][0-9]{0,19}$"}
     Digest: {type: string, description: SHA-256., pattern: "^[0-9a-f]{64}$"}
-    Text: {type: [string, "null"], description: Remittance information., minLength: 1, maxLength: 420}
+    Text: {type: [string, "null"], description: Remittance information., maxLength: 420}
     AuthorisedBy:
       type: string
       description: Who approves the payment. By default the debtor does, unless it sends the payment itself.
@@ -1166,9 +1283,9 @@ components:
           description: >-
             An IBAN, digits, or a card's token. It arrives as it is written. If the debtor is a card network, give its
             token, which has a letter and fewer than 13 digits in a row. A card number is refused.
-          pattern: "^[ -~]{1,64}$"
+          pattern: "^[ -~]{0,64}$"
           examples: ["6222 0212 0001 2345 678"]
-        name: {type: string, minLength: 1, maxLength: 140, examples: [王小明]}
+        name: {type: string, maxLength: 140, examples: [王小明]}
 
     PaymentOrder:
       type: object
@@ -1192,10 +1309,45 @@ components:
         text: {$ref: "#/components/schemas/Text"}
         authorisedBy: {$ref: "#/components/schemas/AuthorisedBy"}
         authorisationTimeout: {$ref: "#/components/schemas/AuthorisationTimeout"}
-        agreement: {$ref: "#/components/schemas/Number", description: The agreement that allows this debit.}
+        agreement:
+          $ref: "#/components/schemas/Number"
+          description: |
+            The agreement that allows this debit. Unless the debtor authorises it, a new debit gets 422 if it
+            contradicts the maximum, the last day, the currency or the account of an agreement that the gateway knows.
         resumes: {$ref: "#/components/schemas/Id", description: A failed payment. Only one payment replaces it.}
       examples:
         - {amount: "5200", currency: CNY, creditor: {participant: 2, account: "0012345678", name: 王小明}}
+
+    PaymentItem:
+      type: object
+      description: A `PaymentOrder` with its id.
+      additionalProperties: false
+      required: [id, amount, currency]
+      properties:
+        id: {$ref: "#/components/schemas/Id"}
+        amount: {$ref: "#/components/schemas/Amount"}
+        currency: {$ref: "#/components/schemas/Currency"}
+        debtor: {$ref: "#/components/schemas/Party"}
+        creditor: {$ref: "#/components/schemas/Party"}
+        code: {type: string}
+        payerCode: {$ref: "#/components/schemas/PayerCode"}
+        merchant: {$ref: "#/components/schemas/Number"}
+        text: {$ref: "#/components/schemas/Text"}
+        authorisedBy: {$ref: "#/components/schemas/AuthorisedBy"}
+        authorisationTimeout: {$ref: "#/components/schemas/AuthorisationTimeout"}
+        agreement: {$ref: "#/components/schemas/Number"}
+        resumes: {$ref: "#/components/schemas/Id"}
+
+    ItemResult:
+      type: object
+      description: It has either `payment` or `problem`.
+      additionalProperties: false
+      required: [httpStatus]
+      properties:
+        id: {$ref: "#/components/schemas/Id", description: "As the item has it, unless that cannot be read."}
+        httpStatus: {type: integer, description: The status that the item would get alone.}
+        payment: {$ref: "#/components/schemas/Payment"}
+        problem: {$ref: "#/components/schemas/Problem", description: Its pointers begin at the item.}
 
     AgreementId:
       type: string
@@ -1381,7 +1533,7 @@ components:
       required: [approved]
       properties:
         approved: {type: boolean}
-        reason:
+        reason: &declineReason
           type: string
           description: Why you decline. The payer gets guidance from it. By default `debitDeclined`.
           enum: [
@@ -1390,6 +1542,17 @@ components:
           ]
         isoReason: {type: string, description: Your own code for a decline., pattern: "^[A-Z0-9]{4}$", examples: [FRAD]}
         agreement: {$ref: "#/components/schemas/Number", description: Your number for a signing that you approve.}
+
+    AuthorisationItem:
+      type: object
+      additionalProperties: false
+      required: [id, approved]
+      properties:
+        id: {$ref: "#/components/schemas/Id"}
+        approved: {type: boolean}
+        reason: *declineReason
+        isoReason: {type: string, pattern: "^[A-Z0-9]{4}$"}
+        agreement: {$ref: "#/components/schemas/Number"}
 
     Customer:
       type: object
@@ -1604,8 +1767,8 @@ components:
         name: {type: string, description: Up to 60 bytes in UTF-8., minLength: 1, maxLength: 60}
         city: {type: string, description: Up to 30 bytes in UTF-8., minLength: 1, maxLength: 30}
         country: {type: string, description: ISO 3166. Required if your currency implies none., pattern: "^[A-Z]{2}$"}
-        latinName: {type: string, description: For QR codes. By default a transliteration., pattern: "^[ -~]{1,25}$"}
-        latinCity: {type: string, pattern: "^[ -~]{1,15}$"}
+        latinName: {type: string, description: For QR codes. By default a transliteration., pattern: "^[ -~]{0,25}$"}
+        latinCity: {type: string, pattern: "^[ -~]{0,15}$"}
         status: {type: string, description: By default `active`., enum: [active, closed]}
 
     Merchant:

@@ -130,4 +130,14 @@ package struct AgentDirectory: Sendable {
         let known = fitting.filter { currencies[$0] == currency.number }
         return known.isEmpty ? fitting.filter { currencies[$0] == nil } : known
     }
+
+    /// Whether the agent is some participant, but not this one. If its identifiers contradict each other, each counts.
+    /// The BIC of an unknown branch counts for its head office.
+    package func isOtherParticipant(_ agent: Agent, than participant: ParticipantID) -> Bool {
+        let fitting = participants(agent)
+        guard fitting.isEmpty else { return !fitting.contains(participant) }
+        let identifiers = agent.identifiers + (agent.bic.map { [$0.prefix(8) + "XXX"] } ?? [])
+        return agent.number ?? participant != participant
+            || identifiers.contains { owners[$0]?.contains(participant) == false }
+    }
 }

@@ -12,9 +12,9 @@ package struct HTTPRequest: Sendable {
     package init(head: HTTPRequestHead, body: ByteBuffer = ByteBuffer()) {
         self.head = head
         self.body = body
-        let parts = head.uri[...].parts(between: "?", maxSplits: 1)
-        path = parts[0]
-        parsedQuery = Result { () throws(HTTPError) in parts.count == 1 ? [:] : try Self.parse(query: parts[1]) }
+        path = head.path
+        let query = Substring(head.uri.utf8[path.endIndex...].dropFirst())
+        parsedQuery = Result { () throws(HTTPError) in query.isEmpty ? [:] : try Self.parse(query: query) }
     }
 
     package init(_ method: HTTPMethod, _ uri: String, headers: HTTPHeaders = [:], body: String = "") {
@@ -40,6 +40,9 @@ package struct HTTPRequest: Sendable {
 }
 
 extension HTTPRequestHead {
+    /// Without the query, and with its percent signs.
+    package var path: Substring { Substring(uri.utf8.prefix { $0 != UInt8(ascii: "?") }) }
+
     /// `nil` if the body comes in chunks. The decoder has refused a length that is no number.
     package var bodyLength: Int? {
         guard !headers.contains(name: "Transfer-Encoding") else { return nil }

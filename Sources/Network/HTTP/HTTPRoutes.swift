@@ -6,52 +6,77 @@ import NIOHTTP1
 package struct HTTPRoutes<Route> {
     fileprivate struct Page {
         let path: Substring
-        /// `nil` stands for `*`.
-        let parts: [Substring?]
         /// The routes, by HTTP method.
-        let routes: [String: Route]
+        let routes: [String: (key: String, route: Route)]
     }
 
     private let pages: [Page]
+    /// The pattern of each page.
+    private let patterns: [PathPattern]
 
     package init(_ routes: [String: Route]) {
         pages = Dictionary(grouping: routes) { $0.key.drop { $0 != "/" } }.map { path, routes in
-            let methods = routes.map { (String($0.key.prefix { $0 != " " }), $0.value) }
-            let parts = path.parts(between: "/").map { $0 == "*" ? nil : $0 }
-            return Page(path: path, parts: parts, routes: Dictionary(uniqueKeysWithValues: methods))
-        }.sorted { ($0.parts.count { $0 == nil }, $0.path) < ($1.parts.count { $0 == nil }, $1.path) }
+            let methods = routes.map { (String($0.key.prefix { $0 != " " }), (key: $0.key, route: $0.value)) }
+            return Page(path: path, routes: Dictionary(uniqueKeysWithValues: methods))
+        }.sorted { ($0.path.count { $0 == "*" }, $0.path) < ($1.path.count { $0 == "*" }, $1.path) }
+        patterns = pages.map { PathPattern($0.path) }
     }
 
     /// - Returns: the route, and the decoded part of the path for each `*`.
     /// - Throws: 404 if no route has the path, and 405 if none has it with this method. 400 if the path or the query
     ///   cannot be decoded, or if the query repeats a name.
     package func match(_ request: HTTPRequest) throws(HTTPError) -> (route: Route, parameters: [String]) {
-        let parts = request.path.parts(between: "/")
-        guard let page = page(for: parts) else {
+        guard let (number, parts) = PathPattern.first(of: patterns, matching: request.path) else {
             let known = pages.map(\.path).sorted().joined(separator: ", ")
             throw HTTPError(.notFound, "no such page; there are \(known)")
         }
-        guard let route = page.routes[request.head.method.rawValue] else {
+        let page = pages[number]
+        guard let route = page.routes[request.head.method.rawValue]?.route else {
             let allowed = page.routes.keys.sorted().joined(separator: ", ")
             throw HTTPError(.methodNotAllowed, "this page takes only \(allowed)", headers: ["Allow": allowed])
         }
         _ = try request.parsedQuery.get()
         var parameters: [String] = []
-        for (wanted, part) in zip(page.parts, parts) where wanted == nil { parameters.append(try part.decoded()) }
+        for part in parts { parameters.append(try part.decoded()) }
         return (route, parameters)
     }
 
-    /// The key of the request's route. It has no text of the caller's, so it may stand in a log or a metric.
-    package func key(of request: HTTPRequest) -> String? {
-        let method = request.head.method.rawValue
-        guard let page = page(for: request.path.parts(between: "/")), page.routes[method] != nil else { return nil }
-        return "\(method) \(page.path)"
+    /// The route of a request whose body may not be there yet. The key has no text of the caller's, so it may stand in
+    /// a log or a metric.
+    package func route(of head: HTTPRequestHead) -> (key: String, route: Route)? {
+        guard let (number, _) = PathPattern.first(of: patterns, matching: head.path) else { return nil }
+        return pages[number].routes[head.method.rawValue]
+    }
+}
+
+/// A path with `*`. It compares bytes, because a server tries many patterns for each request.
+private struct PathPattern: Sendable {
+    private let bytes: [UInt8]
+
+    init(_ path: Substring) { bytes = Array(path.utf8) }
+
+    /// The position of the first pattern that fits, and the part of the path for each of its `*`.
+    static func first(of patterns: [PathPattern], matching path: Substring) -> (number: Int, parts: [Substring])? {
+        let bytes = Array(path.utf8)
+        guard let number = patterns.firstIndex(where: { $0.matches(bytes) { _ in } }) else { return nil }
+        var parts: [Substring] = []
+        _ = patterns[number].matches(bytes) { parts.append(Substring(decoding: bytes[$0], as: UTF8.self)) }
+        return (number, parts)
     }
 
-    private func page(for parts: [Substring]) -> Page? {
-        pages.first { page in
-            page.parts.count == parts.count && zip(page.parts, parts).allSatisfy { $0 == nil ? !$1.isEmpty : $0 == $1 }
+    private func matches(_ path: [UInt8], part: (Range<Int>) -> Void) -> Bool {
+        var at = 0
+        for byte in bytes {
+            let start = at
+            if byte == UInt8(ascii: "*") {
+                while at < path.count, path[at] != UInt8(ascii: "/") { at += 1 }
+                part(start..<at)
+            } else if at < path.count, path[at] == byte {
+                at += 1
+            }
+            if at == start { return false }
         }
+        return at == path.count
     }
 }
 
@@ -69,6 +94,7 @@ extension Substring {
     ///
     /// - Parameter plus: what a `+` means.
     func decoded(plus: Unicode.Scalar = "+") throws(HTTPError) -> String {
+        guard utf8.contains(where: { $0 == UInt8(ascii: "%") || $0 == UInt8(ascii: "+") }) else { return String(self) }
         let wrong = "the URL must be UTF-8, and each % in it needs two hexadecimal digits; write a % itself as %25"
         var bytes: [UInt8] = []
         var rest = utf8.makeIterator()

@@ -88,7 +88,8 @@ package struct GatewayProcess: Sendable {
             try StoreVersion.check([location, inbox] + (file.exchange.map { [workspace.path($0.file)] } ?? []))
             return Gateway(
                 members: members, reader: reader, key: try workspace.accountKey(),
-                messages: try MessageStore(location: location), inbox: try Inbox(path: inbox, topology: topology),
+                messages: try MessageStore(location: location, share: file.messageGiBPerDay << 30),
+                inbox: try Inbox(path: inbox, topology: topology),
                 schemas: try schemas.map(Schemas.init(folder:)), exchange: exchange, cardNetworks: file.cardNetworks,
                 hasTestAccounts: isSupervised,
                 faults: isSupervised ? SupervisedFaults(files: workspace.gatewayFaults) : nil, log: log)
@@ -96,7 +97,7 @@ package struct GatewayProcess: Sendable {
         let server = GatewayServer(
             gateway: gateway, host: host, port: ports.https, adminHost: adminHost, adminPort: ports.admin,
             credentials: { try workspace.credentials(Certificates.gatewayServer, of: "gateway-\(number)") },
-            cluster: topology.cluster, log: log)
+            cluster: topology.cluster, requestsPerSecond: file.requestsPerSecond, log: log)
         let (listening, sink) = AsyncStream.makeStream(of: Int.self)
         try await withThrowingTaskGroup { [roster] group in
             group.addTask {

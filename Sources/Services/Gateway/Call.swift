@@ -12,6 +12,8 @@ struct Call: Sendable {
     /// The parts of the path that stand for the route's `*`.
     let parameters: [String]
     let members: [ParticipantID: Member]
+    /// The name of the list in the body, if the route takes many items.
+    let list: String?
     /// Each transaction of an ISO 20022 message may cause so many look-ups.
     var lookUpsOfTransaction = 0
 
@@ -63,17 +65,44 @@ struct Call: Sendable {
     /// The id in the path.
     func id() throws -> PaymentID {
         if let id = PaymentID(parameters[0]) { return id }
-        throw Problem(parameter: "id", "give \(PaymentID.form). The reference has \(PaymentID.referenceForm)")
+        throw Problem(parameter: "id", PaymentID.advice)
     }
 
     /// Inlined into an async function, a typed `throws` crashes the optimiser of Swift 6.3.
     @inline(never)
-    func body<Body: RequestBody>(_: Body.Type) throws -> Body { try Body(json: request.body.readableBytesView) }
+    func body<Body: RequestBody>(_: Body.Type) throws -> Body { try Body(json: Array(buffer: request.body)) }
+
+    /// The id in the path and the body, as one item.
+    func item<Body>(_: Body.Type) throws -> BulkRequest.Item<Body> {
+        BulkRequest.Item(id: try id(), json: Array(buffer: request.body))
+    }
+
+    /// Responds to a request with many items, which count for a quota meanwhile.
+    ///
+    /// - Parameter work: gets the items and the parameter `wait`, and returns one result for each item.
+    func respondToItems<Body>(
+        within quota: ItemQuota, _ work: ([BulkRequest.Item<Body>], Duration) async -> [PaymentResult]
+    ) async throws -> HTTPResponse {
+        guard !parties.isEmpty else { throw Problem(.forbidden, "this gateway serves no participant of yours") }
+        let wait = try wait()
+        let bulk = try BulkRequest(Array(buffer: request.body), list: list ?? "")
+        let count = bulk.count
+        try quota.take(count, for: holder)
+        defer { quota.release(count, of: holder) }
+        let items = bulk.items(Body.self)
+        let response = await BulkResponse(ids: items.map { try? $0.id.get() }, results: work(items, wait))
+        return HTTPResponse(json: response, status: response.needsRetry ? .accepted : .ok)
+    }
 }
 
 extension HTTPResponse {
     init(json value: some Encodable, type: String = "application/json", status: HTTPResponseStatus = .ok) {
         self.init(bytes: JSON.bytes(value), type: type, status: status)
+        body.writeString("\n")
+    }
+
+    init(json value: some JSONWritable, type: String = "application/json", status: HTTPResponseStatus = .ok) {
+        self.init(bytes: JSONWriter.bytes(value), type: type, status: status)
         body.writeString("\n")
     }
 
@@ -91,7 +120,7 @@ extension HTTPResponse {
     init(_ error: HTTPError, route: String? = nil) {
         let problem = Problem(error)
         self.init(problem)
-        if route == Gateway.iso20022Route { self = with(rejectionOf: problem) }
+        if route == ISO20022Requests.route { self = with(rejectionOf: problem) }
         for (name, value) in error.headers { headers.replaceOrAdd(name: name, value: value) }
     }
 

@@ -8,7 +8,6 @@ import SuanpanGatewayStore
 import SuanpanHTTP
 import SuanpanISO20022
 import SuanpanSQL
-import SuanpanTestAccounts
 import Synchronization
 
 /// A participant for which the gateway acts.
@@ -48,115 +47,74 @@ package struct ExchangeSettings: Sendable {
 /// ```
 /// Id and record are a pure function of the request, so any gateway takes any retry. Nodes see only the gateway's
 /// certificate. So each route repeats the node's checks for its caller (see ``Call``).
-package final class Gateway: Sendable {
-    /// The client for queries that every certificate may make.
-    let reader: SuanpanClient
-    let key: AccountKey
-    /// `nil` = the stand-in takes test accounts for real ones, as it must in a deployed cluster.
-    let testAccounts: TestAccountTokens?
-    let messages: MessageStore
-    let inbox: Inbox
-    let log: Logger
-    let feeds = Mutex<[MemberFeed]>([])
+///
+/// Each subject has an owner, which keeps its state, and calls only the owners that are made before it.
+package final class Gateway: GatewayPart {
+    let context: GatewayContext
+    let authorisations: Authorisations
+    let feeds: Feeds
+    let refunds: Refunds
+    let notices: Notices
+    let bills: Bills
+    let payments: Payments
+    let batches: Batches
+    let agreements: Agreements
+    let exchanges: Exchanges
+    let iso20022: ISO20022Requests
+    let events: Events
+    let statements: Statements
+    let directory: DirectoryPages
     /// The members whose stand-in the ledger has confirmed.
     let protected = Mutex<Set<ParticipantID>>([])
-    /// The last accepted refunds that went through this gateway. Its inbox may not have them yet.
-    let newRefunds = Mutex<[(line: PaymentNotification, until: ContinuousClock.Instant)]>([])
-    let noticeQuota = Mutex(NoticeQuota())
-    let eventPages = Turns()
-    /// Limits the transactions in the ISO 20022 messages in progress. Even a short message can have a thousand.
-    let transactions = Mutex(Quota("transactions", (each: 4_096, all: 32_768)))
-    /// The participants of the callers whose batches are running.
-    let uploading = Mutex<Set<ParticipantID>>([])
-    /// `nil` = ISO 20022 messages are not validated.
-    let schemas: Schemas?
-    /// `nil` = there is no FX provider.
-    let exchange: ExchangeSettings?
-    let provider = Mutex(FXProvider.Status())
-    let cardNetworks: [ParticipantID]
-    let faults: (any FaultSource)?
-    let agentCache = AgentCache()
-    /// The banks' repair addresses, and when each must be read again.
-    let repairURLs = Mutex<[ParticipantID: (url: String, until: ContinuousClock.Instant)]>([:])
-    private let roster: Mutex<[ParticipantID: Member]>
 
+    /// - Parameters:
+    ///   - schemas: `nil` = ISO 20022 messages are not validated.
+    ///   - clock: the wall clock, from which the gateway takes the business day.
     package init(
         members: [ParticipantID: Member], reader: SuanpanClient, key: AccountKey, messages: MessageStore, inbox: Inbox,
         schemas: Schemas? = nil, exchange: ExchangeSettings? = nil, cardNetworks: [ParticipantID] = [],
-        hasTestAccounts: Bool = false, faults: (any FaultSource)? = nil, log: Logger
+        hasTestAccounts: Bool = false, faults: (any FaultSource)? = nil,
+        clock: @escaping @Sendable () -> WallTime = { Clocks.wall() }, log: Logger
     ) {
-        roster = Mutex(members)
-        self.reader = reader
-        self.key = key
-        testAccounts = hasTestAccounts ? TestAccountTokens(key: key) : nil
-        self.messages = messages
-        self.inbox = inbox
-        self.schemas = schemas
-        self.exchange = exchange
-        self.cardNetworks = cardNetworks
-        self.faults = faults
-        self.log = log
+        context = GatewayContext(
+            members: members, reader: reader, key: key, messages: messages, inbox: inbox, exchange: exchange,
+            hasTestAccounts: hasTestAccounts, faults: faults, clock: clock, log: log)
+        let lookups = Lookups(context: context)
+        let submitter = Submitter(context: context, lookups: lookups, cardNetworks: cardNetworks)
+        authorisations = Authorisations(context: context, lookups: lookups)
+        feeds = Feeds(context: context, lookups: lookups, authorisations: authorisations)
+        refunds = Refunds(context: context, lookups: lookups, submitter: submitter, feeds: feeds)
+        notices = Notices(context: context, lookups: lookups, submitter: submitter, refunds: refunds)
+        bills = Bills(context: context, submitter: submitter, notices: notices)
+        payments = Payments(context: context, lookups: lookups, submitter: submitter, notices: notices, bills: bills)
+        batches = Batches(context: context, submitter: submitter)
+        agreements = Agreements(context: context, feeds: feeds, notices: notices)
+        exchanges = Exchanges(context: context, lookups: lookups, submitter: submitter, bills: bills)
+        iso20022 = ISO20022Requests(
+            context: context, lookups: lookups, submitter: submitter, authorisations: authorisations, notices: notices,
+            schemas: schemas)
+        events = Events(context: context, lookups: lookups, bills: bills)
+        statements = Statements(context: context, lookups: lookups, feeds: feeds)
+        directory = DirectoryPages(context: context)
     }
 
     package var members: [ParticipantID: Member] {
-        get { roster.withLock { $0 } }
+        get { context.roster.withLock { $0 } }
         set {
-            roster.withLock { $0 = newValue }
+            context.roster.withLock { $0 = newValue }
             protected.withLock { $0 = $0.filter { newValue[$0]?.standsIn == true } }
         }
     }
 
-    /// The business day by this machine's clock. No id or record may depend on it.
-    var today: BusinessDay { reader.topology.calendar.day(at: Clocks.wall()) }
-
-    /// The days for which the store takes messages. The cluster keeps no earlier day, and has opened no later one.
-    var messageDays: ClosedRange<BusinessDay> {
-        let today = today
-        return today.before(
-            UInt16(MessageStore.keptDays))...BusinessDay(today.rawValue + UInt16(Limits.maximumOpenDays))
-    }
-
-    /// Adds their messages to the lines. A message that does not fit its record counts as missing.
-    func views(of lines: [PaymentNotification]) async throws -> [PaymentView] {
-        let providers = exchange?.participants ?? []
-        let keys = lines.map(\.payment).compactMap { record in
-            record.messageDigest.map {
-                MessageKey(id: record.sourceLegID(ifPaidBy: providers) ?? record.id, digest: $0)
-            }
+    /// Fills the inbox, responds to authorisation requests, runs the FX provider and deletes what is old, until the
+    /// task is cancelled.
+    package func follow() async {
+        await withDiscardingTaskGroup { group in
+            group.addTask { await self.feeds.follow() }
+            group.addTask { await self.feeds.deleteOldDays() }
+            group.addTask { await self.authorisations.dropEndedRequests() }
+            group.addTask { await FXProvider.run(for: self.exchanges) }
         }
-        var rows = keys.isEmpty ? [] : try await messages.get(keys)[...]
-        var views = [PaymentView]()
-        var shops = [MerchantID: Merchant]()
-        for line in lines {
-            let bytes = line.payment.messageDigest == nil ? nil : rows.removeFirst()
-            var message = bytes.flatMap { Message(bytes: $0, of: line.payment, key: key, providers: providers) }
-            if line.payment.sourceLegID != nil, let id = message?.destination?.merchantID {
-                if shops[id] == nil { shops[id] = try await reader.merchant(id) }
-                message?.checkMerchant(shops[id], paidBy: line.payment)
-            }
-            views.append(PaymentView(line.payment, line.decision, message: message))
-        }
-        return views
-    }
-
-    /// Looks up a payment for some participants.
-    ///
-    /// - Parameter clients: their certificates may show more than the participants may see.
-    /// - Throws: `notFound` if the id has no outcome, or if none of them is its party. Nobody can tell which it is.
-    func payment(_ id: PaymentID, seenBy parties: [ParticipantID], with clients: [SuanpanClient]) async throws
-        -> PaymentView
-    {
-        var asked: Set<ObjectIdentifier> = []
-        for client in clients where asked.insert(ObjectIdentifier(client)).inserted {
-            guard let status = try await client.payment(id.transaction), let record = status.instruction else {
-                continue
-            }
-            guard parties.contains(where: PaymentView(record, status.decision, message: nil).isVisible) else { break }
-            let message = try await views(of: [PaymentNotification(status.decision, record)])[0].message
-            guard id.names(record, message: message) else { break }
-            return PaymentView(record, status.decision, message: message, id: id)
-        }
-        throw Problem.noSuchPayment
     }
 }
 
@@ -165,6 +123,8 @@ extension Problem {
         .notFound,
         "the cluster knows no payment of yours with this id. It may still be on its way: only its cancellation is final"
     )
+
+    static let noReply = Problem(.unavailable, "the cluster has not replied: send the same request again")
 
     static let dayExpired = Problem(
         .expired,
@@ -180,13 +140,16 @@ extension Problem {
         case ClientError.outcomeUnknown(.expired): self = .dayExpired
         case ClientError.refused(let refusal) where refusal.code == .chooseAnotherSequence: self = .collision
         case let error as ShareExceeded:
-            self.init(.tooManyRequests, "a participant stores at most \(error.bytes >> 20) MiB of messages a day here")
+            self.init(
+                .tooManyRequests,
+                "a participant stores at most \(error.bytes >> 20) MiB of messages a day here: the operator can raise "
+                    + "'messageGiBPerDay' in gateway.yaml")
         case is StoreError: self.init(.unavailable, "the gateway's store is unavailable: send the same request again")
         case ClientError.refused(let refusal) where refusal.code == .unavailableForGood:
             self.init(.unavailable, "\(refusal.code.reason). An earlier try may have been accepted: ask the operator")
         case ClientError.refused(let refusal):
             self.init(.unavailable, "the cluster is unavailable (\(refusal.code.reason)): send the same request again")
-        default: self.init(.unavailable, "the cluster has not replied: send the same request again")
+        default: self = .noReply
         }
     }
 

@@ -10,9 +10,12 @@ package protocol RequestBody {
 extension RequestBody {
     /// - Throws: `malformed` if the bytes are no JSON object; `invalid` with each field that is wrong or unknown.
     package init(json: some Collection<UInt8>) throws(Problem) {
-        let value: JSONValue
-        do { value = try JSONValue(Array(json)) } catch { throw Problem(.malformed, "the body is no JSON: \(error)") }
-        guard var fields = Fields(value, path: "#") else { throw Problem(.malformed, "the body is no JSON object") }
+        var fields = try Fields(json: Array(json))
+        try self.init(checking: &fields)
+    }
+
+    /// Reads the remaining fields.
+    init(checking fields: inout Fields) throws(Problem) {
         self.init(&fields)
         let errors = fields.finish()
         guard let first = errors.first else { return }
@@ -46,13 +49,22 @@ package struct Fields {
     private let values: [String: JSONValue]
     private let path: String
     private var known: [String] = []
+    private var required: [String] = []
     private var errors: [Problem.Field] = []
+
+    init(json: [UInt8]) throws(Problem) {
+        let value: JSONValue
+        do { value = try JSONValue(json) } catch { throw Problem(.malformed, "the body is no JSON: \(error)") }
+        guard let fields = Fields(value, path: "#") else { throw Problem(.malformed, "the body is no JSON object") }
+        self = fields
+    }
 
     /// `nil` if the value is no object.
     fileprivate init?(_ value: JSONValue?, path: String) {
         guard case .object(let values) = value else { return nil }
         self.values = values
         self.path = path
+        known.reserveCapacity(16)
     }
 
     /// A field that is `null` counts as absent, because generated clients write their empty fields so.
@@ -64,6 +76,7 @@ package struct Fields {
     }
 
     package mutating func require(_ names: String...) {
+        required += names
         for name in names where !has(name) { refuse(name, "this field is required") }
     }
 
@@ -104,7 +117,16 @@ package struct Fields {
 
 extension Fields {
     package mutating func text(_ name: String, _ form: TextForm) -> String? {
-        value(name, form.description) { (text: String) in form.allows(text) ? text : nil }
+        text(name, form.description, where: form.allows)
+    }
+
+    /// An empty text counts as absent, unless the field is required.
+    package mutating func text(_ name: String, _ form: @autoclosure () -> String, where isAllowed: (String) -> Bool)
+        -> String?
+    {
+        let mayBeEmpty = !required.contains(name)
+        let text = value(name, form()) { (text: String) in text.isEmpty && mayBeEmpty || isAllowed(text) ? text : nil }
+        return text?.isEmpty == true ? nil : text
     }
 
     package mutating func flag(_ name: String) -> Bool? { value(name, "true or false") { (flag: Bool) in flag } }

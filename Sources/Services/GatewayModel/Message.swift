@@ -25,7 +25,8 @@ package enum TextForm: Sendable, CustomStringConvertible {
     package func allows(_ text: String) -> Bool {
         guard (1...length).contains(text.unicodeScalars.count) else { return false }
         if self == .account {
-            return text.utf8.allSatisfy { (0x20...0x7E).contains($0) } && text.contains { $0.isLetter || $0.isNumber }
+            return text.utf8.allSatisfy { (0x20...0x7E).contains($0) }
+                && text.utf8.contains { (0x30...0x39).contains($0) || (0x61...0x7A).contains($0 | 32) }
         }
         return text.unicodeScalars.allSatisfy(\.isPlainText)
     }
@@ -40,7 +41,7 @@ extension String {
 }
 
 /// A participant, and its customer.
-package struct Party: Hashable, Sendable, Encodable, RequestBody {
+package struct Party: Hashable, Sendable, Encodable, JSONWritable, RequestBody {
     package var participant: ParticipantID?
     package var account: String?
     package var name: String?
@@ -55,6 +56,14 @@ package struct Party: Hashable, Sendable, Encodable, RequestBody {
         participant = fields.participant("participant")
         account = fields.text("account", .account)
         name = fields.text("name", .name)
+    }
+
+    package func write(to json: inout JSONWriter) {
+        json.object { json in
+            json.field("account", account)
+            json.field("name", name)
+            json.field("participant", participant)
+        }
     }
 }
 
@@ -100,17 +109,24 @@ package struct Message: Hashable, Sendable {
     }
 
     /// The canonical form: JSON with sorted keys and without whitespace, as in RFC 8785.
-    package var bytes: [UInt8] { JSON.bytes(self) }
+    package var bytes: [UInt8] { JSONWriter.bytes(self) }
 
-    /// Reads the message of a record. `nil` = the bytes are another payment's message, or contradict the record.
+    /// Reads the message of a record. `nil` = the bytes have another digest, or fail ``checked(against:key:providers:)``.
+    package init?(bytes: [UInt8], of record: Instruction, key: AccountKey, providers: [ParticipantID] = []) {
+        guard Digest(of: bytes) == record.messageDigest,
+            let message = try? Message(json: bytes).checked(against: record, key: key, providers: providers)
+        else { return nil }
+        self = message
+    }
+
+    /// This message, as the parties of a record with its digest see it. For a destination leg, it is the message of the
+    /// source leg. `nil` = it is another payment's message, or contradicts the record.
     ///
     /// The sender chooses both message and record. So each fact that both have is compared.
     ///
-    /// - Parameters:
-    ///   - bytes: for a destination leg, the message of its source leg.
-    ///   - providers: the FX provider's participants.
-    package init?(bytes: [UInt8], of record: Instruction, key: AccountKey, providers: [ParticipantID] = []) {
-        guard Digest(of: bytes) == record.messageDigest, var message = try? Message(json: bytes) else { return nil }
+    /// - Parameter providers: the FX provider's participants.
+    package func checked(against record: Instruction, key: AccountKey, providers: [ParticipantID] = []) -> Message? {
+        var message = self
         func fits(_ party: Party?, _ participant: ParticipantID, _ token: UInt64) -> Bool {
             party?.participant ?? participant == participant
                 && party?.account.map { key.token(of: $0, at: participant) } ?? token == token
@@ -140,7 +156,7 @@ package struct Message: Hashable, Sendable {
         // The acquirer credits a merchant by its number. With an account too, it could credit one and tell the other.
         let paysMerchant = record.product == .payment && record.merchant != 0 || message.destination?.merchant != nil
         if paysMerchant, message.creditor?.account != nil { return nil }
-        self = message
+        return message
     }
 
     /// Drops the merchant of a destination leg, unless the leg credits that merchant. The payer has chosen both.
@@ -149,6 +165,13 @@ package struct Message: Hashable, Sendable {
     package mutating func checkMerchant(_ shop: Merchant?, paidBy record: Instruction) {
         if shop?.acquirer != record.creditor || shop?.account != record.creditorAccount { destination?.merchant = nil }
     }
+}
+
+/// A message that is passed on by reference. A copy of the struct would retain twenty strings.
+package final class SharedMessage: Sendable {
+    package let value: Message
+
+    package init(_ value: Message) { self.value = value }
 }
 
 extension Instruction {
@@ -164,12 +187,7 @@ extension Instruction {
     }
 }
 
-extension Message: RequestBody, Encodable {
-    private enum CodingKeys: CodingKey {
-        case id, amount, currency, debtor, creditor, text, original, resumes, bill, destination, iso20022, salt
-        case notice
-    }
-
+extension Message: RequestBody, JSONWritable {
     package init(_ fields: inout Fields) {
         fields.require("id", "amount", "currency")
         id = fields.id("id") ?? PaymentID(.none)
@@ -187,21 +205,22 @@ extension Message: RequestBody, Encodable {
         salt = fields.text("salt", .name)
     }
 
-    package func encode(to encoder: any Encoder) throws {
-        var container = encoder.container(keyedBy: CodingKeys.self)
-        try container.encode(id, forKey: .id)
-        try container.encode(String(amount), forKey: .amount)
-        try container.encode(currency.letters, forKey: .currency)
-        try container.encodeIfPresent(debtor, forKey: .debtor)
-        try container.encodeIfPresent(creditor, forKey: .creditor)
-        try container.encodeIfPresent(text, forKey: .text)
-        try container.encodeIfPresent(original, forKey: .original)
-        try container.encodeIfPresent(resumes, forKey: .resumes)
-        try container.encodeIfPresent(bill, forKey: .bill)
-        try container.encodeIfPresent(destination, forKey: .destination)
-        try container.encodeIfPresent(notice, forKey: .notice)
-        try container.encodeIfPresent(iso20022, forKey: .iso20022)
-        try container.encodeIfPresent(salt, forKey: .salt)
+    package func write(to json: inout JSONWriter) {
+        json.object { json in
+            json.field("amount", String(amount))
+            json.field("bill", bill)
+            json.field("creditor", creditor)
+            json.field("currency", currency.letters)
+            json.field("debtor", debtor)
+            json.field("destination", destination)
+            json.field("id", id)
+            json.field("iso20022", iso20022)
+            json.field("notice", notice)
+            json.field("original", original)
+            json.field("resumes", resumes)
+            json.field("salt", salt)
+            json.field("text", text)
+        }
     }
 }
 

@@ -17,9 +17,7 @@ package struct NoticeContent: Hashable, Sendable {
     package var agreement: UInt64?
 }
 
-extension NoticeContent: RequestBody, Encodable {
-    private enum CodingKeys: CodingKey { case subject, reason, answers, caseId, payerCode, code, agreement }
-
+extension NoticeContent: RequestBody, JSONWritable {
     package init(_ fields: inout Fields) {
         fields.require("subject")
         let subjects = Notice.Subject.allCases
@@ -34,15 +32,16 @@ extension NoticeContent: RequestBody, Encodable {
         agreement = fields.number("agreement")
     }
 
-    package func encode(to encoder: any Encoder) throws {
-        var container = encoder.container(keyedBy: CodingKeys.self)
-        try container.encode("\(subject)", forKey: .subject)
-        try container.encodeIfPresent(reason, forKey: .reason)
-        try container.encodeIfPresent(answers, forKey: .answers)
-        try container.encodeIfPresent(caseID, forKey: .caseId)
-        try container.encodeIfPresent(payerCode, forKey: .payerCode)
-        try container.encodeIfPresent(code, forKey: .code)
-        try container.encodeIfPresent(agreement.map { String($0) }, forKey: .agreement)
+    package func write(to json: inout JSONWriter) {
+        json.object { json in
+            json.field("agreement", agreement.map { String($0) })
+            json.field("answers", answers)
+            json.field("caseId", caseID)
+            json.field("code", code)
+            json.field("payerCode", payerCode)
+            json.field("reason", reason)
+            json.field("subject", "\(subject)")
+        }
     }
 }
 
@@ -176,7 +175,7 @@ package struct RefusalOrder: Sendable, RequestBody {
 /// A notice and its outcome, as sender and recipient see it.
 package struct NoticeView: Sendable {
     /// The last three mean what they mean for a payment.
-    package enum Status: String, Sendable, Encodable { case sent, rejected, pending, unknown }
+    package enum Status: String, Sendable { case sent, rejected, pending, unknown }
 
     private let line: PaymentView
     fileprivate let message: Message
@@ -219,30 +218,30 @@ package struct NoticeView: Sendable {
     }
 }
 
-extension NoticeView: Encodable {
-    private enum CodingKeys: CodingKey {
-        case id, ledgerId, status, outcome, time, from, to, amount, currency, text, original, payment, unverified
-        case messageMissing
-    }
-
-    package func encode(to encoder: any Encoder) throws {
-        try content.encode(to: encoder)
-        var container = encoder.container(keyedBy: CodingKeys.self)
-        try container.encode(line.id, forKey: .id)
-        try container.encode(record.id.description, forKey: .ledgerId)
-        try container.encode(status, forKey: .status)
-        try container.encodeIfPresent(outcome?.name, forKey: .outcome)
-        if let time = line.decision?.ledgerTime, outcome?.isKept == true {
-            try container.encode("\(time.date)T\(time.timeOfDay)Z", forKey: .time)
+extension NoticeView: JSONWritable {
+    package func write(to json: inout JSONWriter) {
+        json.object { json in
+            json.field("agreement", content.agreement.map { String($0) })
+            json.field("amount", String(record.amount))
+            json.field("answers", content.answers)
+            json.field("caseId", content.caseID)
+            json.field("code", content.code)
+            json.field("currency", message.currency.letters)
+            json.field("from", record.id.instructing)
+            json.field("id", line.id)
+            json.field("ledgerId", record.id.description)
+            if line.isMessageMissing { json.field("messageMissing", true) }
+            json.field("original", line.verifiedOriginal?.id ?? message.original)
+            json.field("outcome", outcome?.name)
+            json.field("payerCode", content.payerCode)
+            json.field("payment", line.verifiedOriginal)
+            json.field("reason", content.reason)
+            json.field("status", status.rawValue)
+            json.field("subject", "\(content.subject)")
+            json.field("text", message.text)
+            if outcome?.isKept == true { json.field("time", decision?.ledgerTime) }
+            json.field("to", record.creditor)
+            if isUnverified, status == .sent { json.field("unverified", true) }
         }
-        try container.encode(record.id.instructing, forKey: .from)
-        try container.encode(record.creditor, forKey: .to)
-        try container.encode(String(record.amount), forKey: .amount)
-        try container.encode(message.currency.letters, forKey: .currency)
-        try container.encodeIfPresent(message.text, forKey: .text)
-        try container.encodeIfPresent(line.verifiedOriginal?.id ?? message.original, forKey: .original)
-        try container.encodeIfPresent(line.verifiedOriginal, forKey: .payment)
-        if isUnverified, status == .sent { try container.encode(true, forKey: .unverified) }
-        if line.isMessageMissing { try container.encode(true, forKey: .messageMissing) }
     }
 }

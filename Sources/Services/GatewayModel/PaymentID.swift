@@ -12,12 +12,23 @@ package struct PaymentID: Hashable, Sendable, CustomStringConvertible {
     package let reference: String
     /// `nil` = the reference is the sequence itself.
     package let check: UInt64?
+    package let description: String
 
     package static let referenceForm = "1 to 36 printable ASCII characters, without a space at either end"
     package static let form = "DEBTOR-INSTRUCTING-YYYYMMDD-REFERENCE, as in 104-104-20261123-order-1234"
+    /// What to do about a text that is no id.
+    package static let advice = "give \(form). The reference has \(referenceForm)"
 
     /// `nil` if a participant is `none`, or the reference does not have ``referenceForm``.
     package init?(debtor: ParticipantID, instructing: ParticipantID, day: BusinessDay, reference: String) {
+        let text = "\(debtor)-\(instructing)-\(day.compactText)-\(reference)"
+        self.init(text, debtor: debtor, instructing: instructing, day: day, reference: reference)
+    }
+
+    private init?(
+        _ text: String, debtor: ParticipantID, instructing: ParticipantID, day: BusinessDay, reference: String
+    ) {
+        description = text
         let bytes = Array(reference.utf8)
         guard debtor != .none, instructing != .none, (1...36).contains(bytes.count),
             bytes.allSatisfy({ (0x20...0x7E).contains($0) }), bytes.first != 0x20, bytes.last != 0x20
@@ -37,14 +48,16 @@ package struct PaymentID: Hashable, Sendable, CustomStringConvertible {
 
     /// `nil` if the text does not have ``form``.
     package init?(_ text: String) {
-        let parts = text.split(separator: "-", maxSplits: 3, omittingEmptySubsequences: false)
+        let parts = text.utf8.split(separator: UInt8(ascii: "-"), maxSplits: 3, omittingEmptySubsequences: false)
+            .map { String(Substring($0)) }
         // One id has one text. Otherwise a retry with a leading zero would have another message.
         guard parts.count == 4, let debtor = UInt32(parts[0]), let instructing = UInt32(parts[1]),
-            parts[0] == String(debtor), parts[1] == String(instructing), let day = BusinessDay(compactText: parts[2])
+            parts[0] == String(debtor), parts[1] == String(instructing), let day = BusinessDay(compactText: parts[2]),
+            parts[2] == day.compactText
         else { return nil }
         self.init(
-            debtor: ParticipantID(debtor), instructing: ParticipantID(instructing), day: day,
-            reference: String(parts[3]))
+            text, debtor: ParticipantID(debtor), instructing: ParticipantID(instructing), day: day,
+            reference: parts[3])
     }
 
     /// The cluster's own id. It also stands for each text with this sequence.
@@ -52,10 +65,7 @@ package struct PaymentID: Hashable, Sendable, CustomStringConvertible {
         self.transaction = transaction
         reference = String(transaction.sequence)
         check = nil
-    }
-
-    package var description: String {
-        "\(transaction.debtor)-\(transaction.instructing)-\(transaction.day.compactText)-\(reference)"
+        description = "\(transaction.debtor)-\(transaction.instructing)-\(transaction.day.compactText)-\(reference)"
     }
 
     /// The record with this id's check value, unless an exchange order takes the place of that.
@@ -83,9 +93,6 @@ package struct PaymentID: Hashable, Sendable, CustomStringConvertible {
     }
 }
 
-extension PaymentID: Encodable {
-    package func encode(to encoder: any Encoder) throws {
-        var container = encoder.singleValueContainer()
-        try container.encode(description)
-    }
+extension PaymentID: JSONWritable {
+    package func write(to json: inout JSONWriter) { description.write(to: &json) }
 }

@@ -4,7 +4,7 @@ import SuanpanText
 
 /// A payment and its outcome, as its parties see it. Whatever concerns money comes from the record.
 package struct PaymentView: Sendable {
-    package enum Status: String, Sendable, Encodable {
+    package enum Status: String, Sendable {
         case accepted, rejected
         /// Reserved for its authoriser, or its business day is not open yet.
         case pending
@@ -18,7 +18,8 @@ package struct PaymentView: Sendable {
     /// `nil` = unknown.
     package var decision: Decision?
     /// `nil` = the record has none, or it is missing.
-    package let message: Message?
+    package var message: Message? { shared?.value }
+    private let shared: SharedMessage?
     /// Whether the record names a message that the store does not have.
     package private(set) var isMessageMissing: Bool
     /// The authoriser's own reason for its decline.
@@ -39,11 +40,15 @@ package struct PaymentView: Sendable {
     ///   - message: it must fit the record.
     ///   - id: how the request has named the payment.
     package init(_ record: Instruction, _ decision: Decision?, message: Message?, id: PaymentID? = nil) {
-        self.id = message?.id ?? id ?? PaymentID(record.id)
+        self.init(record, decision, shared: message.map(SharedMessage.init), id: id)
+    }
+
+    private init(_ record: Instruction, _ decision: Decision?, shared: SharedMessage?, id: PaymentID?) {
+        self.id = shared?.value.id ?? id ?? PaymentID(record.id)
         self.record = record
         self.decision = decision
-        self.message = message
-        isMessageMissing = message == nil && record.digest != (0, 0, 0, 0)
+        self.shared = shared
+        isMessageMissing = shared == nil && record.digest != (0, 0, 0, 0)
     }
 
     /// For an error, which must have no name or account.
@@ -53,7 +58,7 @@ package struct PaymentView: Sendable {
     }
 
     package init(_ submission: Submission, _ decision: Decision?) {
-        self.init(submission.record, decision, message: submission.message)
+        self.init(submission.record, decision, shared: submission.shared, id: nil)
     }
 
     package var outcome: Outcome? { decision?.outcome }
@@ -118,6 +123,7 @@ extension PaymentView {
         func customer(_ party: Party?, _ token: UInt64) -> Customer {
             Customer(name: party?.name, account: party?.account, token: token)
         }
+        let message = message
         var details = PaymentDetails(
             debtor: customer(message?.debtor, record.debtorAccount),
             creditor: customer(message?.creditor, record.creditorAccount), text: message?.text)
@@ -158,86 +164,97 @@ extension PaymentView {
 /// A number of 64 bits as text; `nil` for 0, which means none.
 private func digits(_ number: UInt64) -> String? { number == 0 ? nil : String(number) }
 
-extension PaymentView: Encodable {
-    private struct Side: Encodable {
+extension PaymentView: JSONWritable {
+    private struct Side: JSONWritable {
         let participant: ParticipantID
-        let account, accountToken, name, agent, ultimateName: String?
+        let customer: Customer
+
+        init?(_ participant: ParticipantID, _ customer: Customer) {
+            guard participant != .none else { return nil }
+            self.participant = participant
+            self.customer = customer
+        }
+
+        func write(to json: inout JSONWriter) {
+            json.object { json in
+                json.field("account", customer.account)
+                json.field("accountToken", customer.accountToken)
+                json.field("agent", customer.agent?.text)
+                json.field("name", customer.name)
+                json.field("participant", participant)
+                json.field("ultimateName", customer.ultimateName)
+            }
+        }
     }
 
-    private enum CodingKeys: CodingKey {
-        case id, status, outcome, isoReason, guidance, window, time, kind, amount, currency, debtor, creditor, text
-        case authorisedBy, original, originalAmount, resumes, merchant, bill, agreement, maximumAmount, validUntil
-        case digest, messageMissing, ledgerId, sourceLeg, reasonText, returnReason, unverified, remittance, purpose
-        case repairedBy, repairUrl, resumableUntil
-        case endToEndId, transactionId, refunds, refunded, billMatch
+    /// Reflection would find a name again for each payment.
+    private static let kindNames = Dictionary(uniqueKeysWithValues: InstructionKind.allCases.map { ($0, "\($0)") })
+
+    package func write(to json: inout JSONWriter) {
+        json.object { json in
+            json.field("id", id)
+            // Only the message has a text reference. Without it, the same payment has another `id`.
+            json.field("ledgerId", record.id.description)
+            writeOutcome(to: &json)
+            // The record of a cancelled id has no other field.
+            guard let kind = record.kind, kind != .queryOrVoid else { return }
+            json.field("kind", Self.kindNames[kind])
+            writeDetails(to: &json)
+        }
     }
 
-    package func encode(to encoder: any Encoder) throws {
-        var container = encoder.container(keyedBy: CodingKeys.self)
-        func put(_ key: CodingKeys, _ text: String?) throws { try container.encodeIfPresent(text, forKey: key) }
+    private func writeOutcome(to json: inout JSONWriter) {
+        json.field("outcome", outcome?.name)
+        json.field("status", status.rawValue)
+        guard let decision, let outcome else { return }
+        if status == .rejected {
+            json.field("isoReason", declineReason?.code ?? outcome.isoReason)
+            json.field("reasonText", declineReason?.text)
+            json.field("guidance", outcome.row.guidance.rawValue)
+            json.field("repairedBy", outcome.repairedBy?.rawValue)
+            json.field("repairUrl", repairURL)
+            json.field("resumableUntil", resumableUntil)
+        }
+        if outcome.isKept { json.field("time", decision.ledgerTime) }
+        if status == .accepted, record.kind?.isPayment == true { json.field("window", Int(decision.window.rawValue)) }
+    }
+
+    private func writeDetails(to json: inout JSONWriter) {
         let details = details
-        try put(.id, id.description)
-        // Only the message has a text reference. Without it, the same payment has another `id`.
-        try put(.ledgerId, record.id.description)
-        try put(.status, status.rawValue)
-        try put(.outcome, outcome?.name)
-        if let decision, let outcome {
-            if status == .rejected {
-                try put(.isoReason, declineReason?.code ?? outcome.isoReason)
-                try put(.reasonText, declineReason?.text)
-                try put(.guidance, outcome.row.guidance.rawValue)
-                try put(.repairedBy, outcome.repairedBy?.rawValue)
-                try put(.repairUrl, repairURL)
-                try put(.resumableUntil, resumableUntil.map { "\($0.date)T\($0.timeOfDay)Z" })
-            }
-            if outcome.isKept { try put(.time, "\(decision.ledgerTime.date)T\(decision.ledgerTime.timeOfDay)Z") }
-            if status == .accepted, record.kind?.isPayment == true {
-                try container.encode(decision.window, forKey: .window)
-            }
-        }
-        // The record of a cancelled id has no other field.
-        guard let kind = record.kind, kind != .queryOrVoid else { return }
-        try put(.kind, "\(kind)")
-        try put(.amount, String(record.amount))
-        try put(.currency, Money.letters(record.currency))
-        for (key, participant, party) in [
-            (CodingKeys.debtor, record.id.debtor, details.debtor), (.creditor, record.creditor, details.creditor),
-        ] where participant != .none {
-            let side = Side(
-                participant: participant, account: party.account, accountToken: party.accountToken, name: party.name,
-                agent: party.agent?.text, ultimateName: party.ultimateName)
-            try container.encode(side, forKey: key)
-        }
-        try put(.text, details.text)
-        if !details.remittance.isEmpty { try container.encode(details.remittance, forKey: .remittance) }
-        try put(.merchant, details.merchant)
-        try put(.bill, details.bill)
-        try put(.billMatch, billMatch?.rawValue)
-        try put(.agreement, details.agreement)
-        try put(.purpose, details.purpose)
-        try put(.endToEndId, details.identification?.endToEnd)
-        try put(.transactionId, details.identification?.transaction)
-        try put(.authorisedBy, record.authorisedBy.name)
-        try put(.resumes, message?.resumes?.description)
-        try put(.digest, record.messageDigest?.description)
+        json.field("amount", String(record.amount))
+        json.field("currency", Money.letters(record.currency))
+        json.field("debtor", Side(record.id.debtor, details.debtor))
+        json.field("creditor", Side(record.creditor, details.creditor))
+        json.field("text", details.text)
+        if !details.remittance.isEmpty { json.field("remittance", encoding: details.remittance) }
+        json.field("merchant", details.merchant)
+        json.field("bill", details.bill)
+        json.field("billMatch", billMatch?.rawValue)
+        json.field("agreement", details.agreement)
+        json.field("purpose", details.purpose)
+        json.field("endToEndId", details.identification?.endToEnd)
+        json.field("transactionId", details.identification?.transaction)
+        json.field("authorisedBy", record.authorisedBy.name)
+        json.field("resumes", message?.resumes)
+        json.field("digest", record.messageDigest?.description)
         if !acceptedRefunds.isEmpty {
             let refunds = acceptedRefunds.map {
                 ["id": "\($0.id)", "ledgerId": "\($0.record.id)", "amount": "\($0.record.amount)"]
             }
-            try container.encode(refunds, forKey: .refunds)
-            try put(.refunded, String(acceptedRefunds.map(\.record.amount).reduce(0, +)))
+            json.field("refunds", encoding: refunds)
+            json.field("refunded", String(acceptedRefunds.map(\.record.amount).reduce(0, +)))
         }
-        if isMessageMissing { try container.encode(true, forKey: .messageMissing) }
+        if isMessageMissing { json.field("messageMissing", true) }
         switch record.product {
         case .refund(let refund):
-            try put(.original, original?.description)
-            try put(.returnReason, details.returnReason?.code)
-            if record.isUnverifiedRefund { try container.encode(true, forKey: .unverified) }
-            try put(.originalAmount, String(refund.originalAmount))
+            json.field("original", original)
+            json.field("returnReason", details.returnReason?.code)
+            if record.isUnverifiedRefund { json.field("unverified", true) }
+            json.field("originalAmount", String(refund.originalAmount))
         case .signing(let terms):
-            try put(.maximumAmount, digits(terms.maximumAmount))
-            try put(.validUntil, terms.validUntil == .none ? nil : terms.validUntil.compactText)
-        case .destinationLeg(let source): try put(.sourceLeg, source.description)
+            json.field("maximumAmount", digits(terms.maximumAmount))
+            json.field("validUntil", terms.validUntil == .none ? nil : terms.validUntil.compactText)
+        case .destinationLeg(let source): json.field("sourceLeg", source.description)
         default: break
         }
     }

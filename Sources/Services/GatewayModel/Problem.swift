@@ -67,7 +67,9 @@ package struct Problem: Error, Sendable, CustomStringConvertible {
     package var detail: String
     package var errors: [Field]
     /// With `idConflict`: the other payment.
-    package var payment: PaymentView?
+    package var payment: PaymentView? { payments.first }
+    /// An array keeps the payment out of line, so that each submission need not have room for one.
+    private let payments: [PaymentView]
     /// After a gap in the events: the cursor with which to continue.
     package var next: String?
 
@@ -75,7 +77,7 @@ package struct Problem: Error, Sendable, CustomStringConvertible {
         self.code = code
         self.detail = detail
         self.errors = errors
-        self.payment = payment
+        payments = payment.map { [$0] } ?? []
     }
 
     /// A wrong field of the body.
@@ -97,18 +99,17 @@ package struct Problem: Error, Sendable, CustomStringConvertible {
     package var description: String { detail }
 }
 
-extension Problem: Encodable {
-    private enum CodingKeys: CodingKey { case type, title, status, code, detail, errors, payment, next }
-
-    package func encode(to encoder: any Encoder) throws {
-        var container = encoder.container(keyedBy: CodingKeys.self)
-        try container.encode("urn:suanpan:problem:\(code.rawValue)", forKey: .type)
-        try container.encode(code.row.title, forKey: .title)
-        try container.encode(status, forKey: .status)
-        try container.encode(code.rawValue, forKey: .code)
-        try container.encode(detail, forKey: .detail)
-        try container.encodeIfPresent(errors.isEmpty ? nil : errors, forKey: .errors)
-        try container.encodeIfPresent(payment, forKey: .payment)
-        try container.encodeIfPresent(next, forKey: .next)
+extension Problem: JSONWritable {
+    package func write(to json: inout JSONWriter) {
+        json.object { json in
+            json.field("code", code.rawValue)
+            json.field("detail", detail)
+            if !errors.isEmpty { json.field("errors", encoding: errors) }
+            json.field("next", next)
+            json.field("payment", payment)
+            json.field("status", status)
+            json.field("title", code.row.title)
+            json.field("type", "urn:suanpan:problem:\(code.rawValue)")
+        }
     }
 }

@@ -5,14 +5,17 @@ import SuanpanText
 /// What the gateway makes of a request to pay: a message for its store, and a record for the cluster.
 package struct Submission: Sendable {
     package let record: Instruction
-    package let message: Message
+    package let shared: SharedMessage
     /// The message in its canonical form, and its digest.
     package let bytes: [UInt8]
     package let digest: Digest
     /// Why the gateway does not send it. An objection hides no outcome: an earlier try may have been decided.
     package var objection: Problem?
+    /// Whether this request has synced the message to the store already.
+    package var isStored = false
 
-    package var id: PaymentID { message.id }
+    package var message: Message { shared.value }
+    package var id: PaymentID { shared.value.id }
 
     /// Completes the record with the tokens of the message's accounts, the id's check value, and the digest.
     ///
@@ -40,7 +43,7 @@ package struct Submission: Sendable {
             throw Problem(.invalid, record.productFieldError ?? "the fields of the payment contradict each other")
         }
         self.record = record
-        self.message = message
+        shared = SharedMessage(message)
     }
 
     /// Whether an earlier try of the same request has made this record.

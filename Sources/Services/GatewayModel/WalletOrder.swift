@@ -2,7 +2,7 @@ import SuanpanClearingModel
 import SuanpanDigests
 
 /// In the message of an exchange: what the payee gets. Neither leg has room for the merchant's number.
-package struct Destination: Hashable, Sendable, Encodable, RequestBody {
+package struct Destination: Hashable, Sendable, JSONWritable, RequestBody {
     let amount, currency: String
     var merchant: String?
 
@@ -19,6 +19,14 @@ package struct Destination: Hashable, Sendable, Encodable, RequestBody {
         amount = "\(fields.amount("amount") ?? 0)"
         currency = fields.currency("currency")?.letters ?? ""
         merchant = fields.number("merchant").map { "\($0)" }
+    }
+
+    package func write(to json: inout JSONWriter) {
+        json.object { json in
+            json.field("amount", amount)
+            json.field("currency", currency)
+            json.field("merchant", merchant)
+        }
     }
 }
 
@@ -63,7 +71,7 @@ package struct WalletOrder: Sendable, RequestBody {
 }
 
 /// An exchange, as its payer sees it. It is accepted only when the payee is paid.
-package struct ExchangeView: Sendable, Encodable {
+package struct ExchangeView: Sendable, JSONWritable {
     private let id: PaymentID
     package let status: PaymentView.Status
     private let reason: String?
@@ -88,5 +96,15 @@ package struct ExchangeView: Sendable, Encodable {
             case .debitDeclined: "the payee cannot be paid"
             default: nil
             }
+    }
+
+    package func write(to json: inout JSONWriter) {
+        json.object { json in
+            json.field("destinationLeg", destinationLeg)
+            json.field("id", id)
+            json.field("reason", reason)
+            json.field("sourceLeg", sourceLeg)
+            json.field("status", status.rawValue)
+        }
     }
 }

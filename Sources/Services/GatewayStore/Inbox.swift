@@ -73,14 +73,16 @@ package final class Inbox: Sendable {
         var error: (any Error)?
         var waiting: [Batch] = []
         var waitingLines = 0
-        var polls: [ParticipantID: [Int: AsyncStream<Void>.Continuation]] = [:]
-        var lastPoll = 0
     }
+
+    /// The longest authorisation timeout and one more minute, in milliseconds.
+    private static let requestSpan: UInt64 = 660_000
 
     private let path: String
     package let topology: ClusterTopology
     private let worker = Worker(Holder())
     private let shared = Mutex(Shared())
+    private let polls = Polls()
 
     /// The first call opens the file. So a gateway starts, and pays, while the inbox's disk is full.
     package init(path: String, topology: ClusterTopology) throws {
@@ -125,13 +127,7 @@ package final class Inbox: Sendable {
             }
             return shared.waiting
         }
-        if let concerned = try? use(holder, { try $0.add(batches) }) { wake(concerned) }
-    }
-
-    private func wake(_ concerned: Set<ParticipantID>) {
-        for poll in shared.withLock({ shared in concerned.compactMap { shared.polls[$0]?.values } }).joined() {
-            poll.yield()
-        }
+        if let concerned = try? use(holder, { try $0.add(batches) }) { polls.wake(concerned) }
     }
 
     /// Takes participants into a shard's new epoch, and puts aside the events that the shard has lost. Subscribe again
@@ -145,7 +141,7 @@ package final class Inbox: Sendable {
         for (old, members) in byEpoch where old < epoch {
             let fork = try await forks(shard, old)
             for member in members { try await run { try $0.enter(fork, from: old, for: member) } }
-            wake(Set(members))
+            polls.wake(Set(members))
         }
     }
 
@@ -165,38 +161,53 @@ package final class Inbox: Sendable {
         of participant: ParticipantID, after cursor: EventCursor?, limit: Int = 1_000, wait: Duration = .zero,
         forks: Forks
     ) async throws -> Page {
-        // The poll is registered before the first read, so no event falls between them.
-        let (news, poll) = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
-        let number = shared.withLock { shared in
-            shared.lastPoll += 1
-            shared.polls[participant, default: [:]][shared.lastPoll] = poll
-            return shared.lastPoll
-        }
-        let timer = Task {
-            try? await Task.sleep(for: wait)
-            poll.finish()
-        }
-        defer {
-            timer.cancel()
-            shared.withLock { $0.polls[participant]?[number] = nil }
-        }
-        var wakeUps = news.makeAsyncIterator()
-        var mayWait = wait > .zero
-        while true {
-            let page = try await run { try $0.page(of: participant, after: cursor, limit: limit) }
-            if let (shard, old) = page.needsFork {
+        func hasNews(_ page: Page) -> Bool { !page.lines.isEmpty || !page.lost.isEmpty || page.hasGap }
+        return try await polls.wait(for: participant, atMost: wait, until: hasNews) {
+            while true {
+                let page = try await run { try $0.page(of: participant, after: cursor, limit: limit) }
+                guard let (shard, old) = page.needsFork else { return page }
                 let fork = try await forks(shard, old)
                 try await run { $0.forks[shard, default: [:]][old] = fork }
-                continue
             }
-            guard mayWait, page.lines.isEmpty, page.lost.isEmpty, !page.hasGap else { return page }
-            mayWait = await wakeUps.next() != nil
         }
     }
 
     /// The participant's newest events, and the cursor after them.
     package func page(of participant: ParticipantID, last count: Int) async throws -> Page {
         try await run { try $0.page(of: participant, last: count) }
+    }
+
+    /// The authorisation requests to a participant that have no end here. In each shard, the search goes back from the
+    /// participant's newest event for as long as a request can stay open.
+    package func requestsWithoutEnd(to participant: ParticipantID) async throws -> [PaymentNotification] {
+        let statement = """
+            SELECT line FROM events WHERE participant = $1 AND shard = $2 AND position < $3
+            ORDER BY position DESC LIMIT 1000
+            """
+        var requests: [PaymentNotification] = []
+        for shard in 1...topology.shardCount {
+            var ended: Set<TransactionID> = []
+            var position = UInt64(Int64.max)
+            var newest: UInt64 = 0
+            while !Task.isCancelled {
+                let lines = try await run { [position] file in
+                    try file.database.run(statement, Value(participant.rawValue), Value(shard), Value(position))
+                        .map { try InboxFile.line($0[0]) }
+                }
+                newest = max(newest, lines.first?.decision.ledgerTime.milliseconds ?? 0)
+                let recent = lines.prefix { $0.decision.ledgerTime.milliseconds + Self.requestSpan > newest }
+                for line in recent where line.payment.authoriser == participant {
+                    if line.payment.act?.isEnd == true {
+                        ended.insert(line.payment.id)
+                    } else if line.decision.outcome == .reserved, ended.remove(line.payment.id) == nil {
+                        requests.append(line)
+                    }
+                }
+                guard let last = recent.last else { break }
+                position = last.position
+            }
+        }
+        return requests
     }
 
     /// The participant's events of any day and debtor that have one of these sequences.
@@ -291,7 +302,7 @@ package final class Inbox: Sendable {
                 let home = topology.slots.home(of: row.participant)
                 if file.progress(of: row.participant)[Int(home.rawValue) - 1].epoch.number != epoch { return false }
             }
-            try file.database.transaction {
+            try file.transaction {
                 for rows in reports {
                     var writer = WireWriter()
                     for row in rows { row.encode(into: &writer) }

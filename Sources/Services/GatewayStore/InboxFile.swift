@@ -62,6 +62,8 @@ final class InboxFile {
     /// For each shard, from shard 1.
     private var progress: [[ParticipantID: Progress]]
     private var savedAt = ContinuousClock.now
+    /// The earliest ledger time of an event in the open transaction.
+    private var oldestUncommitted = WallTime(.max)
     /// By the older epoch, as far as somebody has needed them.
     var forks: [ShardID: [EpochID: Fork]] = [:]
 
@@ -87,45 +89,62 @@ final class InboxFile {
 
     func progress(of participant: ParticipantID) -> [Progress] { progress.map { $0[participant] ?? Progress() } }
 
-    /// Stores batches in one transaction. Returns the participants that have news.
+    /// Stores batches. Returns the participants that have news.
     ///
-    /// A batch counts only for those whose events it continues. So the file never has a hole that it does not know.
+    /// The batches of a second share a transaction, because each commit writes whole pages. Reads see them at once.
     func add(_ batches: [Inbox.Batch]) throws -> Set<ParticipantID> {
-        var concerned: Set<ParticipantID> = []
-        try database.transaction {
-            for batch in batches {
-                let at = Int(batch.shard.rawValue) - 1
-                let since = batch.since.rawValue
-                let until = batch.until.rawValue
-                let continued = batch.participants.filter {
-                    let known = progress[at][$0] ?? Progress()
-                    return known.epoch == batch.epoch && (since..<until).contains(known.next)
-                }
-                for line in batch.lines {
-                    for participant in line.recipients where continued.contains(participant) {
-                        try database.run(
-                            "INSERT OR IGNORE INTO events VALUES ($1, $2, $3, $4, $5, $6, $7, $8)",
-                            Value(participant.rawValue), Value(at + 1), Value(line.position), Value(since),
-                            Value(until), Value(line.payment.id.sequence), Value(line.decision.window.rawValue),
-                            .bytes(withUnsafeBytes(of: line) { Array($0) }))
-                        concerned.insert(participant)
-                    }
-                }
-                for participant in continued {
-                    progress[at][participant, default: Progress()].next = until
-                    guard let day = batch.gapsThrough else { continue }
-                    progress[at][participant]?.gap = until
-                    try noteGap(of: participant, through: day)
-                }
-                if batch.mayHaveGaps { concerned.formUnion(continued) }
-            }
-            // There is a cursor for each participant and shard. An older one only brings the same lines again.
-            if savedAt + .seconds(1) < .now || batches.contains(where: \.mayHaveGaps) {
-                for at in progress.indices { for participant in progress[at].keys { try save(participant, at) } }
-                savedAt = .now
-            }
+        if !database.isInTransaction { try database.run("BEGIN") }
+        let concerned = try batches.reduce(into: Set()) { $0.formUnion(try add($1)) }
+        // There is a cursor for each participant and shard. An older one only brings the same lines again.
+        if savedAt + .seconds(1) < .now || batches.contains(where: \.mayHaveGaps) {
+            for at in progress.indices { for participant in progress[at].keys { try save(participant, at) } }
+            try commit()
+            savedAt = .now
         }
         return concerned
+    }
+
+    /// A batch counts only for those whose events it continues. So the file never has a hole that it does not know.
+    private func add(_ batch: Inbox.Batch) throws -> Set<ParticipantID> {
+        let at = Int(batch.shard.rawValue) - 1
+        let since = batch.since.rawValue
+        let until = batch.until.rawValue
+        let continued = batch.participants.filter {
+            let known = progress[at][$0] ?? Progress()
+            return known.epoch == batch.epoch && (since..<until).contains(known.next)
+        }
+        var concerned = batch.mayHaveGaps ? continued : []
+        var rows: [[Value]] = []
+        for line in batch.lines {
+            oldestUncommitted = min(oldestUncommitted, line.decision.ledgerTime)
+            let bytes = Value.bytes(withUnsafeBytes(of: line) { Array($0) })
+            for participant in line.recipients where continued.contains(participant) {
+                rows.append([
+                    Value(participant.rawValue), Value(at + 1), Value(line.position), Value(since), Value(until),
+                    Value(line.payment.id.sequence), Value(line.decision.window.rawValue), bytes,
+                ])
+                concerned.insert(participant)
+            }
+        }
+        try database.run("INSERT OR IGNORE INTO events VALUES ($1, $2, $3, $4, $5, $6, $7, $8)", forEach: rows)
+        for participant in continued {
+            progress[at][participant, default: Progress()].next = until
+            guard let day = batch.gapsThrough else { continue }
+            progress[at][participant]?.gap = until
+            try noteGap(of: participant, through: day)
+        }
+        return concerned
+    }
+
+    /// Commits the batches that were added.
+    private func commit() throws {
+        if database.isInTransaction { try database.run("COMMIT") }
+        oldestUncommitted = WallTime(.max)
+    }
+
+    func transaction(_ body: () throws -> Void) throws {
+        try commit()
+        try database.transaction(body)
     }
 
     private func noteGap(of participant: ParticipantID, through day: BusinessDay) throws {
@@ -150,7 +169,7 @@ final class InboxFile {
         let who = Value(participant.rawValue)
         let known = progress[at][participant] ?? Progress()
         guard known.epoch == old else { return }
-        try database.transaction {
+        try transaction {
             while true {
                 let newest = try events(of: participant, at, after: 0, limit: 101, order: "DESC").map(\.line)
                 let lost = newest.prefix(100).prefix { $0.decision.ledgerTime > fork.time }
@@ -258,6 +277,7 @@ final class InboxFile {
         for at in current {
             next.marks[at].ordinal = max(next.marks[at].ordinal, shards[at].first?.since ?? progress[at].next)
         }
+        try commit(before: lines)
         return Inbox.Page(lines: lines, next: next)
     }
 
@@ -271,7 +291,13 @@ final class InboxFile {
             lines += newest
         }
         lines.sort { ($0.decision.ledgerTime, $0.position) < ($1.decision.ledgerTime, $1.position) }
+        try commit(before: lines)
         return Inbox.Page(lines: lines.suffix(count), next: next)
+    }
+
+    /// A caller gets only events that outlive this process. The file could not report others as lost after a disaster.
+    private func commit(before lines: [PaymentNotification]) throws {
+        if lines.contains(where: { $0.decision.ledgerTime >= oldestUncommitted }) { try commit() }
     }
 
     private func events(
@@ -303,7 +329,7 @@ final class InboxFile {
             else { continue }
             let gap = max(progress[at][participant]?.gap ?? 0, last.until)
             progress[at][participant, default: Progress()].gap = gap
-            try database.transaction {
+            try transaction {
                 try database.run(
                     "DELETE FROM events WHERE participant = $1 AND shard = $2 AND position <= $3", who, Value(at + 1),
                     Value(last.line.position))

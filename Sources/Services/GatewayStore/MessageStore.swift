@@ -27,6 +27,14 @@ package struct MessageKey: Hashable, Sendable {
     }
 
     fileprivate var bytes: [UInt8] { id.bytes + digest.bytes }
+    /// The columns of the primary key.
+    fileprivate var values: [Value] { [Value(id.day.rawValue), .bytes(id.bytes), .bytes(digest.bytes)] }
+
+    /// A sender cannot choose the first word of many digests, so the others would only cost time.
+    package func hash(into hasher: inout Hasher) {
+        hasher.combine(id.sequence)
+        hasher.combine(digest.word(0))
+    }
 }
 
 extension TransactionID {
@@ -97,7 +105,9 @@ package final class MessageStore: Sendable {
     ///
     /// - Throws: `ShareExceeded` too.
     package func put(_ rows: [Row]) async throws {
-        for row in rows { try charge(Self.size(of: row), to: row.key.id.instructing) }
+        var sizes: [ParticipantID: Int] = [:]
+        for row in rows { sizes[row.key.id.instructing, default: 0] += Self.size(of: row) }
+        for (sender, size) in sizes { try charge(size, to: sender) }
         var rest = rows[...]
         while !rest.isEmpty {
             var size = 0
@@ -169,7 +179,7 @@ package final class MessageStore: Sendable {
         // A damaged file of one day must not stop the payments of another.
         var errors: [BusinessDay: any Error] = [:]
         for (day, rows) in Dictionary(grouping: writes.flatMap(\.rows), by: \.key.id.day) {
-            do { try Self.insert(rows, of: day, into: databases[day]) } catch { errors[day] = error }
+            do { try Self.insert(rows, into: databases[day]) } catch { errors[day] = error }
         }
         var rivals: ArraySlice<[[UInt8]]> = []
         if case let bindings = writes.flatMap(\.bindings), !bindings.isEmpty {
@@ -185,21 +195,26 @@ package final class MessageStore: Sendable {
         return !writes.isEmpty
     }
 
-    private static func insert(_ rows: [Row], of day: BusinessDay, into database: any Database) throws {
-        // PostgreSQL refuses a key twice in a statement. And gateways that lock rows in one order cannot deadlock.
-        let unique = Dictionary(rows.map { ($0.key.bytes, $0) }) { first, _ in first }
-        let sorted = unique.sorted { memcmp($0.key, $1.key, $0.key.count) < 0 }.map(\.value)
+    private static func insert(_ rows: [Row], into database: any Database) throws {
+        func statement(rows count: Int) -> String {
+            let values = (0..<count).map { "(\(list(4, from: 1 + 4 * $0)))" }
+            return """
+                INSERT INTO messages (day, id, digest, body) VALUES \(values.joined(separator: ", "))
+                ON CONFLICT (day, id, digest) DO UPDATE SET body = excluded.body WHERE messages.body <> excluded.body
+                """
+        }
+        func values(of row: Row) -> [Value] { row.key.values + [.bytes(row.bytes)] }
         try database.transaction {
+            // SQLite takes longer to compile a statement for many rows than to run a short one for each.
+            if let file = database as? SQLite {
+                try file.run(statement(rows: 1), forEach: rows.map(values))
+                return
+            }
+            // PostgreSQL refuses a key twice in a statement. And gateways that lock rows in one order cannot deadlock.
+            let unique = Dictionary(rows.map { ($0.key.bytes, $0) }) { first, _ in first }
+            let sorted = unique.sorted { memcmp($0.key, $1.key, $0.key.count) < 0 }.map(\.value)
             for part in sorted.parts(of: rowsOfStatement) {
-                let values = part.indices.map { "($1, \(list(3, from: 2 + 3 * ($0 - part.startIndex))))" }
-                try database.run(
-                    """
-                    INSERT INTO messages (day, id, digest, body) VALUES \(values.joined(separator: ", "))
-                    ON CONFLICT (day, id, digest) DO UPDATE SET body = excluded.body
-                    WHERE messages.body <> excluded.body
-                    """,
-                    [Value(day.rawValue)]
-                        + part.flatMap { [.bytes($0.key.id.bytes), .bytes($0.key.digest.bytes), .bytes($0.bytes)] })
+                try database.run(statement(rows: part.count), part.flatMap(values))
             }
         }
     }
@@ -237,18 +252,29 @@ package final class MessageStore: Sendable {
         var found: [[UInt8]: [UInt8]] = [:]
         for (day, keys) in Dictionary(grouping: keys, by: \.id.day) where try day != .none && databases.mayHave(day) {
             do {
-                // Each term is one look-up in the primary key, however many rows a sender has stored under its id.
-                let terms = keys.indices.map { "(day = $1 AND id = $\(2 + 2 * $0) AND digest = $\(3 + 2 * $0))" }
-                let rows = try databases[day].run(
-                    "SELECT id, digest, body FROM messages WHERE \(terms.joined(separator: " OR "))",
-                    [Value(day.rawValue)] + keys.flatMap { [.bytes($0.id.bytes), .bytes($0.digest.bytes)] })
-                for row in rows { found[row[0].bytes + row[1].bytes] = row[2].bytes }
+                for row in try Self.select(keys, from: databases[day]) {
+                    found[row[0].bytes + row[1].bytes] = row[2].bytes
+                }
             } catch let error as StoreError where error.isDamage {
                 // These rows are missing. An error would stop all later events of their parties, for weeks.
                 damagedReads.add(1, ordering: .relaxed)
             }
         }
         return keys.map { found[$0.bytes] }
+    }
+
+    private static func select(_ keys: [MessageKey], from database: any Database) throws -> [[Value]] {
+        // Each term is one look-up in the primary key, however many rows a sender has stored under its id.
+        func statement(keys count: Int) -> String {
+            let terms = (0..<count).map { "(day = $\(1 + 3 * $0) AND id = $\(2 + 3 * $0) AND digest = $\(3 + 3 * $0))" }
+            return "SELECT id, digest, body FROM messages WHERE \(terms.joined(separator: " OR "))"
+        }
+        guard let file = database as? SQLite else {
+            return try database.run(statement(keys: keys.count), keys.flatMap(\.values))
+        }
+        var rows: [[Value]] = []
+        try file.transaction { rows = try file.run(statement(keys: 1), forEach: keys.map(\.values)) }
+        return rows
     }
 
     /// The keys of all rows whose id has these parties, one of these days, and one of these sequences.

@@ -93,21 +93,23 @@ extension MessageStore {
 
     /// Those of the agreements that have ended. Without any ids, it does not touch the store.
     package func ended(among ids: [AgreementID]) async throws -> Set<AgreementID> {
-        try await those(ids, with: "ending")
+        Set(try await lines("ending", of: ids).keys)
     }
 
-    /// Those of the agreements whose signings are stored.
-    package func signed(among ids: [AgreementID]) async throws -> Set<AgreementID> {
-        try await those(ids, with: "signing")
+    /// The accepted signings of those agreements that are stored. Without any ids, it does not touch the store.
+    package func signings(of ids: [AgreementID]) async throws -> [AgreementID: Instruction] {
+        try await lines("signing", of: ids).mapValues(\.payment)
     }
 
-    private func those(_ ids: [AgreementID], with column: String) async throws -> Set<AgreementID> {
-        var keys: Set<[UInt8]> = []
-        for part in ids.parts(of: Self.rowsOfStatement) {
+    private func lines(_ column: String, of ids: [AgreementID]) async throws -> [AgreementID: PaymentNotification] {
+        var found: [[UInt8]: PaymentNotification] = [:]
+        for part in Array(Set(ids)).parts(of: Self.rowsOfStatement) {
             let condition = "\(column) IS NOT NULL AND id IN (\(Self.list(part.count, from: 1)))"
-            keys.formUnion(try await select("id", where: condition, part.map(\.key)).map { $0[0].bytes })
+            for row in try await select("id, \(column)", where: condition, part.map(\.key)) {
+                found[row[0].bytes] = try InboxFile.line(row[1])
+            }
         }
-        return Set(ids.filter { keys.contains($0.key.bytes) })
+        return ids.reduce(into: [:]) { $0[$1] = found[$1.key.bytes] }
     }
 
     private func select(_ columns: String, where condition: String, _ values: [Value]) async throws -> [[Value]] {

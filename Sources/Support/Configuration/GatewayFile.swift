@@ -34,6 +34,10 @@ package struct GatewayFile: Hashable, Sendable {
     package var exchange: Exchange?
     /// The gateways refuse a card number as an account of these participants.
     package var cardNetworks: [ParticipantID] = []
+    /// How many GiB of messages a sender may store through each gateway in 24 hours. A payment has about 500 bytes.
+    package var messageGiBPerDay = 4
+    /// The rate limit of a caller at each gateway. Each item of a request with many counts as a request.
+    package var requestsPerSecond = 20_000
 
     package init() {}
 
@@ -44,7 +48,9 @@ package struct GatewayFile: Hashable, Sendable {
     package init(text: String, file: String) throws(ConfigurationError) {
         let top = try YAMLValue.top(
             text, file: file, "the gateway file", required: ["participants"],
-            optional: ["hosts", "store", "logFormat", "exchange", "cardNetworks"],
+            optional: [
+                "hosts", "store", "logFormat", "exchange", "cardNetworks", "messageGiBPerDay", "requestsPerSecond",
+            ],
             example: "version: 1\nparticipants: [{id: 3001}]")
         if let value = top["hosts"] {
             hosts = try value.list("hosts").map(TopologyFile.address)
@@ -55,6 +61,12 @@ package struct GatewayFile: Hashable, Sendable {
             guard Self.isStore(store!) else { throw value.error("the store is no URL", "give \(Self.storeForm)") }
         }
         logFormat = try top.logFormat()
+        if let value = top["messageGiBPerDay"] {
+            messageGiBPerDay = try value.number("messageGiBPerDay", in: 1...1_000_000)
+        }
+        if let value = top["requestsPerSecond"] {
+            requestsPerSecond = try value.number("requestsPerSecond", in: 1...1_000_000)
+        }
         for item in try top["cardNetworks"]?.list("cardNetworks") ?? [] {
             cardNetworks.append(ParticipantID(try item.number("a card network", in: 1...UInt32.max)))
         }
@@ -90,6 +102,10 @@ package struct GatewayFile: Hashable, Sendable {
         let provider = exchange.map {
             "exchange: {participants: \($0.participants), rates: \(JSON.text($0.rates)), file: \(JSON.text($0.file))}\n"
         }
+        // A default stays a comment, because older programs share the file, and refuse a key that they do not know.
+        func limit(_ name: String, _ value: KeyPath<GatewayFile, Int>) -> String {
+            "\(self[keyPath: value] == GatewayFile()[keyPath: value] ? "# " : "")\(name): \(self[keyPath: value])"
+        }
         return """
             # The gateways of this cluster. 'suanpan gateway add' rewrites this file.
             version: 1
@@ -98,6 +114,9 @@ package struct GatewayFile: Hashable, Sendable {
             \(store.map { "store: \(JSON.text($0))" } ?? "# store: \(Self.storeForm)")
             logFormat: \(logFormat.rawValue)
             cardNetworks: \(cardNetworks)
+            # The limits of each participant. After a change, restart the gateways.
+            \(limit("messageGiBPerDay", \.messageGiBPerDay))
+            \(limit("requestsPerSecond", \.requestsPerSecond))
             \(provider ?? "")participants:\(lines.isEmpty ? " []" : lines.joined())
 
             """

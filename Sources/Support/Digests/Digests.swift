@@ -7,7 +7,7 @@ package struct Digest: Hashable, Sendable, CustomStringConvertible {
     package let bytes: [UInt8]
 
     /// OpenSSL would look the algorithm up for each digest.
-    fileprivate nonisolated(unsafe) static let algorithm = EVP_MD_fetch(nil, "SHA256", nil)
+    private nonisolated(unsafe) static let algorithm = EVP_MD_fetch(nil, "SHA256", nil)
 
     package init(of message: [UInt8]) {
         bytes = Array(unsafeUninitializedCapacity: 32) { digest, count in
@@ -46,14 +46,20 @@ extension Instruction {
 /// It never changes. With another key, a retry would be another payment.
 package struct AccountKey: Sendable {
     private let bytes: [UInt8]
+    private let hmac: KeyedHMAC
+
+    private init(bytes: [UInt8]) {
+        self.bytes = bytes
+        hmac = KeyedHMAC(key: bytes)
+    }
 
     /// A new, random key.
-    package init() { bytes = (0..<32).map { _ in .random(in: .min ... .max) } }
+    package init() { self.init(bytes: (0..<32).map { _ in .random(in: .min ... .max) }) }
 
     /// Reads the text of a key file: 64 hexadecimal digits. `nil` = it is something else.
     package init?(text: String) {
         guard let bytes = [UInt8](hex: text.filter { !$0.isWhitespace }), bytes.count == 32 else { return nil }
-        self.bytes = bytes
+        self.init(bytes: bytes)
     }
 
     package var text: String { bytes.hex + "\n" }
@@ -62,24 +68,60 @@ package struct AccountKey: Sendable {
     /// ASCII characters but letters and digits, and its letters become capitals. So punctuation passes no block.
     /// A card's token that begins with `tok_` keeps its underscores too.
     package func token(of account: String, at participant: ParticipantID) -> UInt64 {
-        var text = Array("\(participant):".utf8)
+        var text: [UInt8] = []
+        text.reserveCapacity(account.utf8.count + 11)
+        text += "\(participant):".utf8
         let isCard = account.hasPrefix("tok_") || account.hasPrefix("TOK_")
         for byte in account.utf8 {
             let isLetterOrDigit = byte >= 0x80 || (0x30...0x39).contains(byte) || (0x61...0x7A).contains(byte | 32)
             guard isLetterOrDigit || isCard && byte == UInt8(ascii: "_") else { continue }
             text.append((UInt8(ascii: "a")...UInt8(ascii: "z")).contains(byte) ? byte - 32 : byte)
         }
+        return hmac.code(of: text).word(0)
+    }
+}
+
+/// HMAC-SHA-256 under one key. To set the key up costs several times as much as the code of a short text.
+private final class KeyedHMAC: Sendable {
+    private nonisolated(unsafe) let context: OpaquePointer?
+
+    init(key: [UInt8]) {
+        let algorithm = EVP_MAC_fetch(nil, "HMAC", nil)
+        defer { EVP_MAC_free(algorithm) }
+        context = EVP_MAC_CTX_new(algorithm)
+        let result = "digest".withCString { name in
+            "SHA256".withCString { value in
+                let digest = OSSL_PARAM_construct_utf8_string(name, UnsafeMutablePointer(mutating: value), 0)
+                return EVP_MAC_init(context, key, key.count, [digest, OSSL_PARAM_construct_end()])
+            }
+        }
+        precondition(result == 1, "OpenSSL has no HMAC")
+    }
+
+    deinit { EVP_MAC_CTX_free(context) }
+
+    func code(of text: [UInt8]) -> Digest {
         var code = [UInt8](repeating: 0, count: 32)
-        let result = HMAC(Digest.algorithm, bytes, Int32(bytes.count), text, text.count, &code, nil)
-        precondition(result != nil, "OpenSSL has no HMAC")
-        return Digest(bytes: code).word(0)
+        // A copy needs no lock. And before version 3.0.3, OpenSSL computes wrong codes with a context that is reused.
+        let copy = EVP_MAC_CTX_dup(context)
+        defer { EVP_MAC_CTX_free(copy) }
+        let isDone =
+            copy != nil && EVP_MAC_update(copy, text, text.count) == 1 && EVP_MAC_final(copy, &code, nil, 32) == 1
+        precondition(isDone, "OpenSSL has no HMAC")
+        return Digest(bytes: code)
     }
 }
 
 extension [UInt8] {
     fileprivate var hex: String {
-        let digits = [UInt8]("0123456789abcdef".utf8)
-        return String(decoding: flatMap { [digits[Int($0 >> 4)], digits[Int($0 & 15)]] }, as: UTF8.self)
+        func digit(_ value: UInt8) -> UInt8 { value < 10 ? UInt8(ascii: "0") + value : UInt8(ascii: "a") + value - 10 }
+        return String(unsafeUninitializedCapacity: 2 * count) { text in
+            for (at, byte) in enumerated() {
+                text[2 * at] = digit(byte >> 4)
+                text[2 * at + 1] = digit(byte & 15)
+            }
+            return 2 * count
+        }
     }
 
     fileprivate init?(hex: String) {

@@ -52,12 +52,12 @@ package enum StoreVersion {
 }
 
 /// A parameter or a column of a statement.
-package enum Value: Sendable {
+@usableFromInline package enum Value: Sendable {
     case integer(Int64)
     case bytes([UInt8])
 
     /// - Precondition: the number is below 2⁶³.
-    package init(_ number: some BinaryInteger) { self = .integer(Int64(number)) }
+    @inlinable package init(_ number: some BinaryInteger) { self = .integer(Int64(number)) }
 
     package var integer: UInt64 { if case .integer(let number) = self { UInt64(clamping: number) } else { 0 } }
     package var bytes: [UInt8] { if case .bytes(let bytes) = self { bytes } else { [] } }

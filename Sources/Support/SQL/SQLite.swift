@@ -53,13 +53,33 @@ package final class SQLite: Database {
         return hasMoved == 0 && !hasFailed
     }
 
+    package var isInTransaction: Bool { sqlite3_get_autocommit(handle) == 0 }
+
     package func run(_ text: String, _ parameters: [Value]) throws -> [[Value]] {
-        var statement = prepared[text]
-        if statement == nil { try check(sqlite3_prepare_v2(handle, text, -1, &statement, nil)) }
         // Statements with lists come in too many lengths to keep them.
         let isKept = parameters.count <= 16
+        let statement = try prepare(text, isKept: isKept)
+        defer { if !isKept { sqlite3_finalize(statement) } }
+        return try run(statement, parameters)
+    }
+
+    /// Runs one statement for each list of parameters, and returns all their rows.
+    @discardableResult
+    package func run(_ text: String, forEach lists: [[Value]]) throws -> [[Value]] {
+        let statement = try prepare(text, isKept: true)
+        return try lists.flatMap { try run(statement, $0) }
+    }
+
+    private func prepare(_ text: String, isKept: Bool) throws -> OpaquePointer? {
+        if let known = prepared[text] { return known }
+        var statement: OpaquePointer?
+        try check(sqlite3_prepare_v2(handle, text, -1, &statement, nil))
         if isKept { prepared[text] = statement }
-        defer { _ = isKept ? sqlite3_reset(statement) : sqlite3_finalize(statement) }
+        return statement
+    }
+
+    private func run(_ statement: OpaquePointer?, _ parameters: [Value]) throws -> [[Value]] {
+        defer { sqlite3_reset(statement) }
         let copy = unsafeBitCast(-1, to: sqlite3_destructor_type.self)
         for (at, parameter) in zip(Int32(1)..., parameters) {
             switch parameter {

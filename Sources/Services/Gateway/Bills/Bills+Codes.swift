@@ -9,7 +9,7 @@ import SuanpanHTTP
 import SuanpanProducts
 
 /// The wallet's side of QR payments.
-extension Gateway {
+extension Bills {
     /// A payment to a merchant: the payer has scanned its QR code, or it has scanned the payer's.
     /// It claims the bill of a code that is for one.
     func submission(_ id: PaymentID, toMerchant order: PaymentOrder, with client: SuanpanClient, wait: Duration)
@@ -30,7 +30,7 @@ extension Gateway {
         let unclaimed = try order.submission(
             id, completing: scanned.payment(id.transaction, kind: kind, amount: amount),
             bill: scanned.code.bill?.name.text, key: key)
-        if let problem = cardProblem(in: unclaimed.message) { throw problem }
+        try await submitter.check(unclaimed, with: client)
         if let payerCode = order.payerCode {
             guard scanned.bill != nil else { throw Problem(pointer: "#/code", "a payer's code pays only a bill") }
             if !scanned.isRetry { try await bind(payerCode, to: id.transaction) }
@@ -39,7 +39,7 @@ extension Gateway {
         if let failed = order.resumes, let bill = scanned.bill {
             var record = unclaimed.record
             record.bill = bill.id
-            try await note(failed, resumedBy: Submission(record, unclaimed.message, key: key), with: client)
+            try await submitter.note(failed, resumedBy: Submission(record, unclaimed.message, key: key), with: client)
         }
         let claimed = try await refusing { try await client.claimBill(of: scanned, for: unclaimed.record, wait: wait) }
         return try Submission(claimed, unclaimed.message, key: key)

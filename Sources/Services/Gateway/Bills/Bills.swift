@@ -8,7 +8,11 @@ import SuanpanProducts
 import SuanpanText
 
 /// The acquirer's side of QR payments. Only the cluster knows a bill and its state, so any gateway takes any step.
-extension Gateway {
+struct Bills: GatewayPart {
+    let context: GatewayContext
+    let submitter: Submitter
+    let notices: Notices
+
     /// `PUT /v1/bills/{id}`
     func registerBill(_ call: Call) async throws -> HTTPResponse {
         let path = try BillPath(call)
@@ -73,7 +77,7 @@ extension Gateway {
         // The id follows from the notice's text, so the wallet gets one notice however often the till repeats this.
         let reference = "code-" + Digest(of: Array((billCode + scanned.text).utf8)).description.prefix(31)
         let id = PaymentID(debtor: path.acquirer, instructing: path.acquirer, day: path.day, reference: reference)!
-        switch try await send(notice: order.submission(id, key: key), wait: .seconds(10)).status {
+        switch try await notices.send(notice: order.submission(id, key: key), wait: .seconds(10)).status {
         case .sent: return response
         case .rejected: throw Problem(pointer: "#/payerCode", "wallet \(wallet) cannot be asked: close the bill")
         case .pending, .unknown: throw ClientError.outcomeUnknown(.noReply("the notice is not confirmed"))
@@ -116,8 +120,9 @@ extension Gateway {
         -> [PaymentView]
     {
         let bills = views.map { $0.status == .accepted && $0.record.creditor == party ? $0.record.bill : nil }
+        guard bills.contains(where: { $0 != nil }) else { return views }
         let own = Set(bills.compactMap { $0 }.filter { $0.debtor == party })
-        let states = await members[party]?.client.states(ofBills: own, until: end) ?? [:]
+        let states = await members[party]?.client.states(ofBills: own, at: context.clock(), until: end) ?? [:]
         return zip(views, bills).map { view, bill in
             // An FX provider's credit names the bill that its destination leg pays.
             guard let bill, bill.debtor == party || view.record.order == nil else { return view }
@@ -131,12 +136,12 @@ extension Gateway {
 
 extension SuanpanClient {
     /// The states that can be read in time.
-    fileprivate func states(ofBills ids: Set<TransactionID>, until end: ContinuousClock.Instant) async
+    fileprivate func states(ofBills ids: Set<TransactionID>, at now: WallTime, until end: ContinuousClock.Instant) async
         -> [TransactionID: BillState]
     {
         guard !ids.isEmpty, .now < end else { return [:] }
         return await withTaskGroup(of: (id: TransactionID, state: BillState?)?.self) { group in
-            for id in ids { group.addTask { (id, try? await self.state(ofBill: id)) } }
+            for id in ids { group.addTask { (id, try? await self.state(ofBill: id, at: now)) } }
             group.addTask {
                 try? await Task.sleep(until: end)
                 return nil
@@ -152,8 +157,8 @@ extension SuanpanClient {
     }
 
     /// A bill that does not exist can still be registered until its day closes.
-    private func state(ofBill id: TransactionID) async throws -> BillState {
-        let isOver = Clocks.wall() > topology.calendar.closingTime(of: id.day)
+    private func state(ofBill id: TransactionID, at now: WallTime) async throws -> BillState {
+        let isOver = now > topology.calendar.closingTime(of: id.day)
         guard let bill = try await bill(id) else { return isOver ? .closed : .open }
         return try await state(of: bill)
     }
@@ -169,7 +174,12 @@ private struct BillPath {
     init(_ call: Call) throws {
         guard let id = PaymentID(call.parameters[0]), id.transaction.debtor == id.transaction.instructing,
             let name = BillName(id.reference)
-        else { throw Problem(parameter: "id", "give ACQUIRER-ACQUIRER-YYYYMMDD-NAME. The name has \(BillName.form)") }
+        else {
+            throw Problem(
+                parameter: "id",
+                "give ACQUIRER-ACQUIRER-YYYYMMDD-NAME. The name has \(BillName.form), because a QR code has no more "
+                    + "room. A UUID fits if you write its 16 bytes in base64url without padding, as 22 characters")
+        }
         acquirer = id.transaction.debtor
         day = id.transaction.day
         self.name = name

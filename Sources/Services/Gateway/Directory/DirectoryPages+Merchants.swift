@@ -8,7 +8,7 @@ import SuanpanText
 import SuanpanWire
 
 /// An acquirer's own merchants. The gateway sends a change in the acquirer's name, and the directory judges it.
-extension Gateway {
+extension DirectoryPages {
     /// `PUT /v1/merchants/{merchant}`
     func putMerchant(_ call: Call) async throws -> HTTPResponse {
         let acquirer = try call.participant(call.query("participant"))
@@ -55,8 +55,8 @@ private struct MerchantOrder: RequestBody {
 
     init(_ fields: inout Fields) {
         func line(_ name: String, atMost bytes: Int, isASCII: Bool = false) -> String {
-            fields.value(name, "one line of 1 to \(bytes) bytes in \(isASCII ? "ASCII" : "UTF-8")") { (text: String) in
-                Merchant.isReadable(text, atMost: bytes) && (!isASCII || text.allSatisfy(\.isASCII)) ? text : nil
+            fields.text(name, "one line of 1 to \(bytes) bytes in \(isASCII ? "ASCII" : "UTF-8")") {
+                Merchant.isReadable($0, atMost: bytes) && (!isASCII || $0.allSatisfy(\.isASCII))
             } ?? ""
         }
         fields.require("account", "category", "name", "city")

@@ -5,7 +5,10 @@ import SuanpanHTTP
 import SuanpanText
 import SuanpanWire
 
-extension Gateway {
+/// What the cluster says about participants, merchants and windows.
+struct DirectoryPages: GatewayPart {
+    let context: GatewayContext
+
     private struct Profile: Encodable {
         let participant: ParticipantID
         var name, bic, clearingSystem, memberId, codePrefix, repairUrl, currency: String?
@@ -38,7 +41,7 @@ extension Gateway {
             profile.standIn = try call.member(participant).standsIn
             if participants.isEmpty {
                 let shard = position.shard
-                day = try await testAccounts == nil ? reader.payableDay(of: shard) : reader.testDay(of: shard)
+                day = try await context.testAccounts == nil ? reader.payableDay(of: shard) : reader.testDay(of: shard)
             }
             participants.append(profile)
         }

@@ -4,103 +4,15 @@ import SuanpanGatewayModel
 import SuanpanGatewayStore
 import SuanpanHTTP
 import SuanpanISO20022
-import SuanpanText
 import SuanpanWire
 
-/// What a line of the feed means for one participant.
-package struct Event: Sendable, Encodable {
-    package enum Kind: String, Sendable, Encodable {
-        /// The participant must approve or decline.
-        case authorisationRequest
-        /// The participant's funds are reserved until the creditor responds.
-        case reservation
-        /// The participant has paid, or was paid. Only these two kinds appear in statements.
-        case debit, credit
-        /// A payment between two others, which it has instructed, is accepted.
-        case confirmation
-        /// A signing without a first payment is accepted.
-        case agreement
-        case deposit, withdrawal
-        case rejection
-        /// A notice to the participant, by its subject.
-        case payerCode, payerCodeRefusal, recall, recallRefusal, agreementEnd
-        /// The cluster has lost an earlier event, in a disaster.
-        case lost
-    }
+/// The pages of a member's events.
+struct Events: GatewayPart {
+    let context: GatewayContext
+    let lookups: Lookups
+    let bills: Bills
+    let pages = Turns()
 
-    package private(set) var type: Kind
-    /// What the lost event was.
-    private(set) var was: Kind?
-    package private(set) var payment: PaymentView
-    /// The event as ISO 20022 messages, keyed by message name.
-    private var iso20022: [String: String]?
-
-    /// `nil` for a note or a claim, and for a request that the gateway declines because its message is missing.
-    package init?(_ payment: PaymentView, for participant: ParticipantID) {
-        let record = payment.record
-        if let notice = NoticeView(payment), notice.status == .sent, record.creditor == participant {
-            guard let subject = Kind(rawValue: "\(notice.content.subject)") else { return nil }
-            type = subject
-            self.payment = payment
-            return
-        }
-        guard record.act != .note || record.kind == .queryOrVoid else { return nil }
-        switch (payment.outcome, record.kind) {
-        case (.reserved, _): type = record.authoriser == participant ? .authorisationRequest : .reservation
-        case (.accepted, .deposit): type = .deposit
-        case (.accepted, .withdrawal): type = .withdrawal
-        case (.accepted, _) where record.amount == 0: type = .agreement
-        case (.accepted, _) where record.id.debtor == participant: type = .debit
-        case (.accepted, _): type = record.creditor == participant ? .credit : .confirmation
-        default: type = .rejection
-        }
-        if type == .authorisationRequest, payment.isMessageMissing { return nil }
-        self.payment = payment
-    }
-
-    /// - Parameter isLost: then a booking has only its reversal.
-    fileprivate mutating func addISO20022(
-        for party: ParticipantID, _ agents: AgentDirectory, _ calendar: ClearingCalendar, isLost: Bool
-    ) {
-        var messages: [OutboundMessage] = []
-        if let reported = payment.reported {
-            // Only the creditor gets a transfer: a debtor's bank would take it for a credit.
-            let isRequest = type == .authorisationRequest && payment.record.creditor == party
-            if !isLost, isRequest || type == .credit { messages.append(reported.transfer(agents)) }
-            if !isLost, payment.isFinal { messages.append(reported.statusReport) }
-            if [.debit, .credit].contains(type) {
-                messages.append(reported.notification(to: party, agents, calendar, isReversal: isLost))
-            }
-        }
-        if !isLost, let message = NoticeView(payment)?.iso20022(agents) { messages.append(message) }
-        iso20022 = Dictionary(uniqueKeysWithValues: messages.map { ($0.type.name, $0.document) })
-    }
-
-    /// The event that takes this one back.
-    package var lost: Event {
-        var event = self
-        event.type = .lost
-        event.was = type
-        event.payment.decision = nil
-        return event
-    }
-
-    private enum CodingKeys: CodingKey { case type, was, payment, notice, iso20022 }
-
-    package func encode(to encoder: any Encoder) throws {
-        var container = encoder.container(keyedBy: CodingKeys.self)
-        try container.encode(type, forKey: .type)
-        try container.encodeIfPresent(was, forKey: .was)
-        if let notice = NoticeView(payment) {
-            try container.encode(notice, forKey: .notice)
-        } else {
-            try container.encode(payment, forKey: .payment)
-        }
-        try container.encodeIfPresent(iso20022, forKey: .iso20022)
-    }
-}
-
-extension Gateway {
     /// A page ends early when it has so many bytes. Other members choose how large their messages are.
     private static let pageBytes = 8 << 20
     /// The number of events that are read and described in one step.
@@ -109,7 +21,7 @@ extension Gateway {
     private static let billMatchTime = Duration.milliseconds(500)
 
     /// `GET /v1/events`
-    func events(_ call: Call) async throws -> HTTPResponse {
+    func poll(_ call: Call) async throws -> HTTPResponse {
         let participant = try call.participant(call.query("participant"))
         let wait = try call.wait(default: 0)
         let last = try call.number("last", in: 0...1_000)
@@ -133,25 +45,19 @@ extension Gateway {
         if last == nil, wait > .zero {
             _ = try await inbox.page(of: participant, after: cursor, limit: 1, wait: wait, forks: forks)
         }
-        return try await eventPages.run(for: call.holder) {
+        return try await pages.run(for: call.holder) {
             let (events, next) =
                 if let last { try await self.events(of: participant, last: last, agents) } else {
                     try await self.events(of: participant, after: cursor, forks: forks, agents)
                 }
-            var response = HTTPResponse(#"{"events":["#, type: "application/json")
-            for (index, event) in events.enumerated() {
-                if index > 0 { response.body.writeString(",") }
-                response.body.writeBytes(event)
-            }
-            response.body.writeString(#"],"next":"\#(next)"}\#n"#)
-            return response
+            return HTTPResponse(list: "events", of: events, next: next)
         }
     }
 
     /// The events in JSON, and the cursor after them.
     private typealias EventPage = (events: [[UInt8]], next: EventCursor)
 
-    private static func isFull(_ events: [[UInt8]]) -> Bool { events.reduce(0) { $0 + $1.count } >= pageBytes }
+    static func isFull(_ events: [[UInt8]]) -> Bool { events.reduce(0) { $0 + $1.count } >= pageBytes }
 
     private func events(of party: ParticipantID, last: Int, _ agents: AgentDirectory?) async throws -> EventPage {
         let page = try await inbox.page(of: party, last: last)
@@ -196,14 +102,26 @@ extension Gateway {
         matchingUntil end: ContinuousClock.Instant
     ) async throws -> [[UInt8]] {
         let calendar = reader.topology.calendar
-        var views = try await described(lines, for: party)
-        if !areLost { views = await matchingBills(views, for: party, until: end) }
+        var views = try await lookups.described(lines, for: party)
+        if !areLost { views = await bills.matchingBills(views, for: party, until: end) }
         let events = views.compactMap { view -> Event? in
             guard var event = Event(view, for: party) else { return nil }
             if let agents { event.addISO20022(for: party, agents, calendar, isLost: areLost) }
             return areLost ? event.lost : event
         }
-        let repeated = faults?.repeatedEvents(of: events.map(\.payment.record.id)) ?? []
-        return (events + repeated.map { events[$0] }).map { JSON.bytes($0) }
+        let repeated = context.faults?.repeatedEvents(of: events.map(\.payment.record.id)) ?? []
+        return (events + repeated.map { events[$0] }).map { JSONWriter.bytes($0) }
+    }
+}
+
+extension HTTPResponse {
+    /// An object with a list of events that are JSON already.
+    init(list name: String, of events: [[UInt8]], next: EventCursor? = nil) {
+        self.init(#"{"\#(name)":["#, type: "application/json")
+        for (index, event) in events.enumerated() {
+            if index > 0 { body.writeString(",") }
+            body.writeBytes(event)
+        }
+        body.writeString(next.map { #"],"next":"\#($0)"}\#n"# } ?? "]}\n")
     }
 }

@@ -2,14 +2,23 @@ import SuanpanClearingModel
 import SuanpanClient
 import SuanpanGatewayModel
 import SuanpanGatewayStore
-import SuanpanTestAccounts
+import Synchronization
 
-extension Gateway {
-    /// Fills the inbox, responds to authorisation requests, runs the FX provider and deletes what is old, until the
-    /// task is cancelled.
-    package func follow() async {
-        async let deleting: Void = deleteOldDays()
-        async let providing: Void = FXProvider.run(in: self)
+/// Keeps a ``MemberFeed`` for each of the gateway's certificates, and deletes what they have brought when it is old.
+final class Feeds: GatewayPart {
+    let context: GatewayContext
+    let lookups: Lookups
+    let authorisations: Authorisations
+    private let feeds = Mutex<[MemberFeed]>([])
+
+    init(context: GatewayContext, lookups: Lookups, authorisations: Authorisations) {
+        self.context = context
+        self.lookups = lookups
+        self.authorisations = authorisations
+    }
+
+    /// Runs until the task is cancelled.
+    func follow() async {
         var running: [(feed: MemberFeed, task: Task<Void, Never>)] = []
         while !Task.isCancelled {
             var wanted = Dictionary(grouping: members) { ObjectIdentifier($0.value.client) }
@@ -28,11 +37,10 @@ extension Gateway {
         for (_, task) in running { task.cancel() }
         for (_, task) in running { await task.value }
         feeds.withLock { $0 = [] }
-        _ = await (deleting, providing)
     }
 
     /// The seconds since the inbox was last known to have all events; 0 while it keeps up.
-    package var inboxLag: Double {
+    var inboxLag: Double {
         let lag = feeds.withLock { $0 }.map { $0.currentAt.duration(to: .now) / .seconds(1) }.max() ?? 0
         // A quiet feed reports its cursor only once a second.
         return lag < 3 ? 0 : lag
@@ -51,48 +59,23 @@ extension Gateway {
         throw Problem(.unavailable, "the gateway still lacks some of your events: send the same request again")
     }
 
-    /// Sends the gateway's own responses to these requests to its members. The members respond to the others.
-    func respond(to requests: [PaymentNotification], with client: SuanpanClient) async {
-        let members = members
-        let views = try? await views(of: requests)
-        // An institution that speaks the client protocol has passed no gateway's check.
-        let ended = (try? await messages.ended(among: requests.compactMap(\.payment.usedAgreement))) ?? []
-        let responses = requests.indices.compactMap { at -> Instruction? in
-            let request = requests[at].payment
-            // The FX provider responds for its participants. It needs no message.
-            if exchange?.participants.contains(request.authoriser ?? .none) == true { return nil }
-            if request.usedAgreement.map(ended.contains) == true { return request.rejecting(.agreementMissing) }
-            let standsIn = members[request.authoriser ?? .none]?.standsIn == true
-            let isCreditWithMessage = request.authorisedBy == .creditor && request.messageDigest != nil
-            if standsIn, !isCreditWithMessage {
-                return standIn(for: request, usually: request.rejecting(.debitDeclined), with: client)
-            }
-            // While the store is down, a request times out. Unlike a decline, that lets the sender try again.
-            guard let view = views?[at] else { return nil }
-            if view.isMessageMissing { return request.rejecting(.debitDeclined) }
-            return standsIn ? standIn(for: request, usually: request.accepting, with: client) : nil
+    /// The lines of one shard that go into the inbox. While the store is down, all do.
+    ///
+    /// If the store lacks the message of a notice, it has lost it, or the sender has gone round the gateway's quota.
+    /// Nobody can tell which, so such notices are delivered within a quota of their own.
+    func admitted(_ lines: [PaymentNotification], within quota: inout NoticeQuota) async -> [PaymentNotification] {
+        let notices = lines.filter { $0.payment.kind == .notice }
+        guard !notices.isEmpty, let views = try? await lookups.views(of: notices) else { return lines }
+        var dropped: Set<TransactionID> = []
+        for (line, view) in zip(notices, views) where view.message == nil {
+            if NoticeView(view)?.status == .sent, quota.take(logged: line) { continue }
+            dropped.insert(line.payment.id)
         }
-        _ = try? await client.submit(responses)
+        return lines.filter { !dropped.contains($0.payment.id) }
     }
 
-    /// What the stand-in sends at once: its usual response, unless a test account asks for something else.
-    private func standIn(for request: Instruction, usually response: Instruction, with client: SuanpanClient)
-        -> Instruction
-    {
-        switch testAccounts?.account(in: request) {
-        case nil: return response
-        case .declining(let reason): return request.rejecting(reason)
-        case .silent: return TestAccount.signOfLife(for: request)
-        case .slow:
-            Task {
-                try? await Task.sleep(for: .milliseconds(TestAccount.slowMilliseconds(for: request)))
-                _ = try? await client.submit([response])
-            }
-            return TestAccount.signOfLife(for: request)
-        }
-    }
-
-    private func deleteOldDays() async {
+    /// Runs until the task is cancelled.
+    func deleteOldDays() async {
         while !Task.isCancelled {
             do {
                 // This machine's clock may be wrong, and so may one shard's. So the earliest of all days counts.

@@ -8,7 +8,7 @@ import Synchronization
 /// Follows the cluster for the members of one certificate.
 ///
 /// ```
-///  authorisation requests, from now on ──▶ stand-in, declines      never waits for the inbox
+///  authorisation requests, from now on ──▶ polls, stand-in         never waits for the inbox
 ///  all events, from the newest cursor  ──▶ agreements, inbox
 ///  all events, from the oldest cursor  ──▶ agreements, inbox       only until new members have their history
 /// ```
@@ -35,13 +35,13 @@ final class MemberFeed: Sendable {
 
     let client: SuanpanClient
     let participants: Set<ParticipantID>
-    private let gateway: Gateway
+    private let owner: Feeds
     private let state = Mutex(State())
 
-    init(_ client: SuanpanClient, participants: Set<ParticipantID>, of gateway: Gateway) {
+    init(_ client: SuanpanClient, participants: Set<ParticipantID>, of owner: Feeds) {
         self.client = client
         self.participants = participants
-        self.gateway = gateway
+        self.owner = owner
     }
 
     /// The inbox has all that was decided before this time.
@@ -63,6 +63,7 @@ final class MemberFeed: Sendable {
             group.addTask { await self.repeating("authorisations", every: .seconds(1), self.watchRequests) }
             group.addTask { await self.repeating("inbox", every: .milliseconds(500), self.fillInbox) }
             group.addTask { await self.repeating("reports", every: .seconds(5), self.keepReports) }
+            group.addTask { await self.recoverRequests() }
         }
     }
 
@@ -73,7 +74,7 @@ final class MemberFeed: Sendable {
             } catch {
                 let text = "\(error)"
                 if !Task.isCancelled, state.withLock({ $0.errors.updateValue(text, forKey: job) }) != text {
-                    gateway.log.write(.jobFailed, ["job": "\(job)", "error": "\(text)"])
+                    owner.log.write(.jobFailed, ["job": "\(job)", "error": "\(text)"])
                 }
             }
             try? await Task.sleep(for: pause)
@@ -96,8 +97,19 @@ final class MemberFeed: Sendable {
         }
     }
 
-    /// Declines requests whose message is missing, and stands in. Every gateway does: responses are idempotent.
+    /// An inbox that cannot be read is reported by the job that fills it.
+    private func recoverRequests() async {
+        for party in participants {
+            while !Task.isCancelled, (try? await owner.authorisations.recoverRequests(to: party, with: client)) == nil {
+                try? await Task.sleep(for: .seconds(1))
+            }
+        }
+    }
+
+    /// Shows the requests to polls, declines those whose message is missing, and stands in. Every gateway does:
+    /// responses are idempotent.
     private func respond(to lines: [PaymentNotification]) {
+        owner.authorisations.open.note(lines, for: participants)
         let requests = lines.filter {
             $0.decision.outcome == .reserved && participants.contains($0.payment.authoriser ?? .none)
         }
@@ -106,7 +118,7 @@ final class MemberFeed: Sendable {
             Tenant.$current.withValue(UInt64(sender.rawValue)) {
                 for part in own.parts(of: 100) {
                     // The timeouts of store and client end this task.
-                    Task { await gateway.respond(to: Array(part), with: client) }
+                    Task { await owner.authorisations.respondForMembers(to: Array(part), with: client) }
                 }
             }
         }
@@ -116,7 +128,7 @@ final class MemberFeed: Sendable {
 
     private func fillInbox() async throws {
         while true {
-            let start = try await gateway.inbox.coverage(of: participants)
+            let start = try await owner.inbox.coverage(of: participants)
             state.withLock { $0.front = start.newest }
             do {
                 try await withThrowingDiscardingTaskGroup { group in
@@ -139,7 +151,7 @@ final class MemberFeed: Sendable {
         for try await batch in client.events(filter: .all, from: cursor) {
             let epoch = batch.cursor.epochID(of: batch.shard)
             guard epoch == cursor.epochID(of: batch.shard) else {
-                try await gateway.inbox.enter(epoch, of: batch.shard, for: participants, forks: client.fork)
+                try await owner.inbox.enter(epoch, of: batch.shard, for: participants, forks: client.fork)
                 throw NewEpoch()
             }
             let ordinals = cursor[batch.shard]..<batch.cursor[batch.shard]
@@ -149,20 +161,25 @@ final class MemberFeed: Sendable {
                 return state.heads[batch.shard]?.first
             }
             // These requests came before the other subscription began. A backlog has only those that are still open.
-            if ordinals.lowerBound < watchedFrom ?? ordinals.upperBound { respond(to: batch.events) }
+            if ordinals.lowerBound < watchedFrom ?? ordinals.upperBound {
+                respond(to: batch.events)
+            } else {
+                // Only this subscription tells of approvals, which may have gone through another gateway.
+                owner.authorisations.open.note(batch.events, for: [])
+            }
             let gapsThrough =
-                batch.mayHaveGaps ? try await client.openDays(of: batch.shard)?.upperBound ?? gateway.today : nil
+                batch.mayHaveGaps ? try await client.openDays(of: batch.shard)?.upperBound ?? owner.today : nil
             // The inbox has the cursor. So a gateway that dies between these two writes gets the batch again.
             try await keepAgreements(in: batch.events)
             var quota = quotas.removeValue(forKey: batch.shard) ?? NoticeQuota()
-            let lines = await gateway.admitted(batch.events, within: &quota)
+            let lines = await owner.admitted(batch.events, within: &quota)
             quotas[batch.shard] = quota
-            try await gateway.inbox.add(
+            try await owner.inbox.add(
                 Inbox.Batch(
                     for: members, shard: batch.shard, ordinals: ordinals, lines: lines,
                     gapsThrough: gapsThrough, epoch: epoch), generation: start.generation)
             if isFront { continue }
-            let reached = try await gateway.inbox.coverage(of: members).oldest
+            let reached = try await owner.inbox.coverage(of: members).oldest
             if zip(reached, state.withLock { $0.front }).allSatisfy(>=) { return }
         }
         throw CancellationError()
@@ -175,7 +192,7 @@ final class MemberFeed: Sendable {
         }
         let ends = lines.compactMap { line in line.payment.endedAgreement.map { (id: $0, line: line) } }
         if signings.isEmpty, ends.isEmpty { return }
-        let stored = try await gateway.messages.signed(among: ends.map(\.id))
+        let stored = try await owner.messages.signings(of: ends.map(\.id)).keys
         var kept = signings + ends.filter { stored.contains($0.id) }.map(\.line)
         // The signing may still be on its way from another shard. If that shard does not reply, the end counts.
         for part in ends.filter({ !stored.contains($0.id) }).parts(of: 100) {
@@ -189,7 +206,7 @@ final class MemberFeed: Sendable {
                 kept.append(end.line)
             }
         }
-        try await gateway.messages.keepAgreements(in: kept)
+        try await owner.messages.keepAgreements(in: kept)
     }
 
     /// Notes where the logs end, and waits until the inbox has come so far.
@@ -199,7 +216,7 @@ final class MemberFeed: Sendable {
             if goal.isEmpty {
                 goal = state.withLock { state in client.clearingShards.compactMap { state.heads[$0] } }
             }
-            let reached = try await gateway.inbox.coverage(of: participants)
+            let reached = try await owner.inbox.coverage(of: participants)
             if goal.map(\.epoch) != reached.epochs {
                 goal = []
             } else if zip(reached.oldest, goal.map(\.next)).allSatisfy(>=) {
@@ -219,7 +236,7 @@ final class MemberFeed: Sendable {
         var missing: [(shard: ShardID, members: [ParticipantID], windows: Range<UInt32>)] = []
         for (shard, members) in Dictionary(grouping: participants, by: client.topology.slots.home) {
             let closed = try await client.report(of: shard, window: .zero).closed.rawValue
-            let kept = try await gateway.inbox.lastReport(of: members).rawValue
+            let kept = try await owner.inbox.lastReport(of: members).rawValue
             if kept < closed { missing.append((shard, members, kept..<closed)) }
         }
         guard !missing.isEmpty, try await awaitInbox(for: .seconds(600)) else { return }
@@ -228,7 +245,7 @@ final class MemberFeed: Sendable {
                 let report = try await client.report(of: shard, window: window)
                 if report.result != .found { continue }
                 let rows = members.map(report.rows(of:))
-                guard try await gateway.inbox.keep(rows, of: window, in: report.epoch, on: gateway.today) else { break }
+                guard try await owner.inbox.keep(rows, of: window, in: report.epoch, on: owner.today) else { break }
             }
         }
     }

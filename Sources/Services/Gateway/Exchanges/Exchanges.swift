@@ -5,9 +5,23 @@ import SuanpanGatewayModel
 import SuanpanHTTP
 import SuanpanProducts
 import SuanpanText
+import Synchronization
 
 /// The routes of a foreign wallet: it scans a merchant's QR code, requests a quote, and pays its price.
-extension Gateway {
+final class Exchanges: GatewayPart {
+    let context: GatewayContext
+    let lookups: Lookups
+    let submitter: Submitter
+    let bills: Bills
+    let providerStatus = Mutex(FXProvider.Status())
+
+    init(context: GatewayContext, lookups: Lookups, submitter: Submitter, bills: Bills) {
+        self.context = context
+        self.lookups = lookups
+        self.submitter = submitter
+        self.bills = bills
+    }
+
     /// `POST /v1/quotes`
     func quote(_ call: Call) async throws -> HTTPResponse {
         struct Request: RequestBody {
@@ -26,11 +40,11 @@ extension Gateway {
         }
         let wallet = try call.participant(call.query("participant"))
         let request = try call.body(Request.self)
-        let scanned = try await verified(request.code)
+        let scanned = try await bills.verified(request.code)
         let (shop, code) = (scanned.shop, scanned.code)
-        let amount = try await refusing { try code.amount(entered: request.amount) }
+        let amount = try await bills.refusing { try code.amount(entered: request.amount) }
         let currency = try await call.member(wallet).client.position(of: wallet).currency
-        let now = Clocks.wall()
+        let now = context.clock()
         let quote = try Self.quote(amount, from: currency, to: code.currency.number, rates(at: now), at: now)
         return HTTPResponse(
             json: Offer(
@@ -47,9 +61,9 @@ extension Gateway {
         let client = try call.member(id.transaction.instructing).client
         let end = ContinuousClock.now + wait
         let order = try call.body(WalletOrder.self)
-        let scanned = try await verified(order.code, for: id.transaction)
+        let scanned = try await bills.verified(order.code, for: id.transaction)
         let code = scanned.code
-        _ = try await refusing { try code.amount(entered: order.amount) }
+        _ = try await bills.refusing { try code.amount(entered: order.amount) }
         let from = order.priceCurrency.number
         let to = code.currency.number
         guard let source = try await provider(of: from), let destination = try await provider(of: to) else {
@@ -60,21 +74,23 @@ extension Gateway {
             through: (source, destination), key: key)
         // The provider decides, by ledger time. This check only tells the reason, and keeps the id and the bill free.
         // A retry gets its old outcome, however old its quote is.
-        let now = Clocks.wall()
+        let now = context.clock()
         if let refusal = rates(at: now).refusal(
             ofPrice: order.price, amount: order.amount, from: from, to: to, at: now),
             try await client.payment(id.transaction) == nil
         {
             throw Problem(refusal)
         }
-        let claimed = try await refusing { try await client.claimBill(of: scanned, for: unclaimed.record, wait: wait) }
+        let claimed = try await bills.refusing {
+            try await client.claimBill(of: scanned, for: unclaimed.record, wait: wait)
+        }
         let submission = try Submission(claimed, unclaimed.message, key: key)
-        return try await response(for: submit([submission], wait: wait)[0].get(), until: end)
+        return try await response(for: submitter.submit(submission, wait: wait), until: end)
     }
 
     /// `GET /v1/exchanges/{id}`
     func showExchange(_ call: Call) async throws -> HTTPResponse {
-        let source = try await payment(of: call)
+        let source = try await lookups.payment(call.id(), for: call)
         guard source.record.order != nil || source.outcome == .voided else { throw Problem.noSuchPayment }
         return await response(for: source, until: .now)
     }
@@ -95,12 +111,12 @@ extension Gateway {
         return HTTPResponse(json: view, status: [.accepted, .rejected].contains(view.status) ? .ok : .accepted)
     }
 
-    private func rates(at time: WallTime) -> RateTable { exchange?.rates.table(at: time) ?? RateTable() }
+    private func rates(at time: WallTime) -> RateTable { context.exchange?.rates.table(at: time) ?? RateTable() }
 
     /// The provider's participant with this currency.
     private func provider(of currency: UInt16) async throws -> ParticipantID? {
-        for id in exchange?.participants ?? [] where try await members[id]?.client.position(of: id).currency == currency
-        {
+        for id in context.exchange?.participants ?? []
+        where try await members[id]?.client.position(of: id).currency == currency {
             return id
         }
         return nil

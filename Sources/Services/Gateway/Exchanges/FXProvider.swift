@@ -35,7 +35,7 @@ final class FXProvider: Sendable {
     /// A participant's feed is in another epoch than its cursor.
     private struct NewEpoch: Error { let participant: ParticipantID }
 
-    private let gateway: Gateway
+    private let owner: Exchanges
     private let worker: Worker<ExchangeFile>
     private let rates: RateFile
     private let currencies: [ParticipantID: UInt16]
@@ -43,45 +43,45 @@ final class FXProvider: Sendable {
     private let arrivals = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
 
     /// Runs the provider whenever no other gateway does, until the task is cancelled.
-    static func run(in gateway: Gateway) async {
-        guard let settings = gateway.exchange else { return }
+    static func run(for owner: Exchanges) async {
+        guard let settings = owner.context.exchange else { return }
         var last = (error: "", count: 0)
         while !Task.isCancelled {
             do {
-                try await FXProvider(gateway, settings)?.serve()
+                try await FXProvider(owner, settings)?.serve()
             } catch {
                 last = ("\(error)", last.error == "\(error)" ? last.count + 1 : 1)
                 // A cluster that starts needs some seconds for its leaders and its participants.
                 if last.count == (error is StoreError ? 1 : 20), !Task.isCancelled {
-                    gateway.log.write(.providerFailed, ["error": "\(error)"])
+                    owner.log.write(.providerFailed, ["error": "\(error)"])
                 }
             }
-            gateway.provider.withLock { $0 = Status() }
+            owner.providerStatus.withLock { $0 = Status() }
             try? await Task.sleep(for: .milliseconds(250))
         }
     }
 
     /// `nil` = another gateway runs the provider.
-    private init?(_ gateway: Gateway, _ settings: ExchangeSettings) async throws {
+    private init?(_ owner: Exchanges, _ settings: ExchangeSettings) async throws {
         let claimed = try await NIOThreadPool.singleton.runIfActive {
             try ExchangeFile.claim(settings.file).map(Worker.init)
         }
         guard let claimed else { return nil }
         var currencies: [ParticipantID: UInt16] = [:]
         for id in settings.participants {
-            guard let position = try await gateway.members[id]?.client.position(of: id), position.status != nil else {
+            guard let position = try await owner.members[id]?.client.position(of: id), position.status != nil else {
                 throw Problem(.unavailable, "the cluster has no participant \(id), which gateway.yaml names")
             }
             currencies[id] = position.currency
         }
-        self.gateway = gateway
+        self.owner = owner
         worker = claimed
         rates = settings.rates
         self.currencies = currencies
     }
 
     private func serve() async throws {
-        gateway.log.write(.providerStarted)
+        owner.log.write(.providerStarted)
         do { try await work() } catch let news as NewEpoch { try await enterEpoch(as: news.participant) }
     }
 
@@ -105,7 +105,7 @@ final class FXProvider: Sendable {
                 guard isLook else { continue }
                 lookedAt = .now
                 let status = try await worker.run { [currencies] in try Status($0, currencies: currencies.values) }
-                gateway.provider.withLock { $0 = status }
+                owner.providerStatus.withLock { $0 = status }
             }
         }
     }
@@ -113,7 +113,7 @@ final class FXProvider: Sendable {
     private func follow(_ participant: ParticipantID) async throws {
         // An error here cancels only the other children of the group. The loop in its body must end too.
         defer { arrivals.continuation.finish() }
-        guard let client = gateway.members[participant]?.client else { throw CancellationError() }
+        guard let client = owner.members[participant]?.client else { throw CancellationError() }
         let stored = try await worker.run { try $0.cursor(of: participant) }.flatMap(FeedCursor.init)
         let start = stored ?? .start(of: client.topology)
         for try await batch in client.events(of: participant, filter: .all.subtracting(.notices), from: start) {
@@ -137,13 +137,13 @@ final class FXProvider: Sendable {
     /// then starts again, and reads the rest from its feeds.
     private func enterEpoch(as participant: ParticipantID) async throws {
         func client(_ ids: ParticipantID...) throws -> SuanpanClient {
-            guard let client = ids.lazy.compactMap({ self.gateway.members[$0]?.client }).first else {
+            guard let client = ids.lazy.compactMap({ self.owner.members[$0]?.client }).first else {
                 throw CancellationError()
             }
             return client
         }
         let own = try client(participant)
-        let now = Clocks.wall()
+        let now = owner.context.clock()
         let topology = own.topology
         let shards = try await own.livingShards()
         var cursors = try await worker.run { [currencies] file in
@@ -190,8 +190,8 @@ final class FXProvider: Sendable {
 
     private func commit(savesCursors: Bool, prunes: Bool) async throws -> [ExchangeBook.Step] {
         let input = input.withLock { exchange(&$0, with: Input(cursors: $0.cursors, day: $0.day)) }
-        let now = Clocks.wall()
-        let today = gateway.today
+        let now = owner.context.clock()
+        let today = owner.today
         return try await worker.run { [currencies, rates] file in
             try file.change {
                 let book = ExchangeBook(file, currencies: currencies, rates: rates.table(at: now), at: now)
@@ -212,7 +212,7 @@ final class FXProvider: Sendable {
 
     private func send(_ steps: [ExchangeBook.Step], as sender: ParticipantID) async {
         // Without a result, the steps come again.
-        let client = gateway.members[sender]?.client
+        let client = owner.members[sender]?.client
         guard let results = try? await client?.submit(steps.map(\.record), within: .seconds(2)) else { return }
         input.withLock { $0.replies += zip(steps, results.map(\.result)) }
         arrivals.continuation.yield()

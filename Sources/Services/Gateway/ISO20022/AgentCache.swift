@@ -12,12 +12,15 @@ actor AgentCache {
     private var last: (agents: AgentDirectory, began: ContinuousClock.Instant)?
     private var reading: Task<Void, any Error>?
 
-    /// - Parameter isEnough: whether a copy has all that the caller needs. If not, the result is newer than this call.
+    /// - Parameters:
+    ///   - tolerance: how much older than this call a copy may be that is not enough.
+    ///   - isEnough: whether a copy has all that the caller needs.
     func agents(
-        of gateway: Gateway, isEnough: @Sendable (AgentDirectory) -> Bool = { _ in true }
+        of gateway: any GatewayPart, tolerance: Duration = .zero,
+        isEnough: @Sendable (AgentDirectory) -> Bool = { _ in true }
     ) async throws -> AgentDirectory {
         let start = ContinuousClock.now
-        if let last, isEnough(last.agents) {
+        if let last, start < last.began + tolerance || isEnough(last.agents) {
             if start > last.began + Self.lifetime { read(gateway) }
             return last.agents
         }
@@ -28,7 +31,7 @@ actor AgentCache {
     }
 
     @discardableResult
-    private func read(_ gateway: Gateway) -> Task<Void, any Error> {
+    private func read(_ gateway: any GatewayPart) -> Task<Void, any Error> {
         if let reading { return reading }
         let task = Task {
             defer { reading = nil }

@@ -76,7 +76,10 @@ extension Array where Element: Sendable {
     }
 
     /// Returns the results in the order of the elements.
+    ///
+    /// - Parameter end: an element whose turn comes later fails. Otherwise each would wait for a shard that is down.
     func concurrentResults<Value: Sendable>(
+        startingBefore end: ContinuousClock.Instant? = nil,
         _ transform: @escaping @Sendable (Element) async throws -> Value
     ) async -> [Result<Value, any Error>] {
         if isEmpty { return [] }
@@ -86,6 +89,7 @@ extension Array where Element: Sendable {
                 // One message must not fill the connections to the nodes, which all callers share.
                 if index >= 64, let result = await group.next() { results.append(result) }
                 group.addTask {
+                    if let end, end < .now { return (index, .failure(Problem.noReply)) }
                     do { return (index, .success(try await transform(element))) } catch {
                         return (index, .failure(error))
                     }

@@ -9,7 +9,7 @@ import SuanpanProducts
 ///
 /// A payer chooses all references but the MsgId of the gateway, and may copy those of another bank. So only payments
 /// count that the ledger has shown to the caller, and of them only those that the message can mean.
-extension Gateway {
+extension ISO20022Requests {
     /// At most this many payments are looked up for one transaction. With more, the caller must say more about the
     /// original.
     static let mostCandidates = 1_000
@@ -34,13 +34,13 @@ extension Gateway {
         } else {
             // A response may come late, or twice. So it can mean any recent request, however that has ended: a guess
             // could decide another payment, or reply ACSP for one that has failed.
-            let since = Clocks.wall().milliseconds - Self.responseSpan
+            let since = context.clock().milliseconds - Self.responseSpan
             let recent = found.filter { !$0.isFinal || $0.decision?.ledgerTime.milliseconds ?? 0 > since }
             let mayBeOld = stated.payment != nil || stated.day != nil || stated.identification.uetr != nil
             if !recent.isEmpty || !mayBeOld { found = recent }
         }
         let payment = try Self.only(found, stated)
-        return await described(payment, for: call.parties.first(where: payment.isVisible) ?? .none)
+        return await lookups.described(payment, for: call.parties.first(where: payment.isVisible) ?? .none)
     }
 
     func original(of refund: PaymentReturn, _ call: Call) async throws -> PaymentView {
@@ -73,7 +73,7 @@ extension Gateway {
     {
         for party in try await senders(named: agent, call, at: path) {
             do {
-                let request = try await notice(PaymentID(id), to: party)
+                let request = try await notices.notice(PaymentID(id), to: party)
                 if request.content.subject == .recall { return request }
             } catch let problem as Problem where problem.code == .notFound {}
         }
@@ -109,7 +109,9 @@ extension Gateway {
             ids.removeAll { $0.debtor != party && !others.isEmpty && !others.contains($0.debtor) }
             guard ids.count <= call.lookUpsOfTransaction else { throw reference.ambiguity }
             for id in ids {
-                guard let payment = try await payment(id, of: party, with: call.member(party).client) else { continue }
+                guard let payment = try await lookups.payment(id, of: party, with: call.member(party).client) else {
+                    continue
+                }
                 let other = party == id.debtor ? payment.record.creditor : id.debtor
                 guard others.isEmpty || others.contains(other) || other == .none else { continue }
                 guard qualifies(payment.record, party), reference.fits(payment), let decision = payment.decision else {
@@ -136,22 +138,6 @@ extension Gateway {
         return try call.senders(sender, in: nil, agents, at: path)
     }
 
-    /// As the cluster has it now, or as the inbox has it if the cluster has forgotten it.
-    func payment(
-        _ id: TransactionID, of party: ParticipantID, with client: SuanpanClient
-    ) async throws -> PaymentView? {
-        guard id.debtor != .none, id.instructing != .none, !id.isNote else { return nil }
-        do {
-            return try await payment(PaymentID(id), seenBy: [party], with: [client])
-        } catch let error where [.notFound, .expired].contains(Problem(error).code) {
-            let lines = try await inbox.lines(of: party, sequences: [id.sequence]).filter { $0.payment.id == id }
-            guard var line = lines.first(where: \.decision.isFinal) ?? lines.first else { return nil }
-            // The sender has cancelled this request. Its creditor is not told so, and may still respond to it.
-            if !line.decision.isFinal { line.decision.outcomeCode = Outcome.notReserved.rawValue }
-            return try await views(of: [line]).first
-        }
-    }
-
     /// The ids of the party's payments that may have the reference.
     ///
     /// - Parameter debtors: of the payments to the party; empty = any.
@@ -164,6 +150,11 @@ extension Gateway {
         let sequence = Self.sequence(of: key)
         var ids = try await inbox.lines(of: party, sequences: [sequence]).map(\.payment.id)
         ids += [stated.transaction.flatMap { TransactionID(clearingReference: $0) }].compactMap { $0 }
+        // A bank that polls for its requests may respond before the inbox has them.
+        let alias = stated.uetr == nil ? UInt64(PaymentID.alias(key)) : nil
+        if !mayBeOwn {
+            ids += authorisations.open.ids(to: party) { $0.id.sequence == sequence || $0.reference >> 32 == alias }
+        }
         if mayBeOwn {
             // The store has what the party has sent, even before its outcome.
             let names = SenderNames(party)

@@ -6,10 +6,18 @@ import SuanpanISO20022
 
 /// What the gateway refuses by itself is an admi.002: this message has paid nothing, though an earlier one may have.
 /// Only a final outcome is RJCT.
-extension Gateway {
-    static let iso20022Route = "POST /v1/iso20022"
+struct ISO20022Requests: GatewayPart {
+    let context: GatewayContext
+    let lookups: Lookups
+    let submitter: Submitter
+    let authorisations: Authorisations
+    let notices: Notices
+    /// `nil` = messages are not validated.
+    let schemas: Schemas?
 
-    func iso20022(_ call: Call) async -> HTTPResponse {
+    static let route = "POST /v1/iso20022"
+
+    func respond(_ call: Call) async -> HTTPResponse {
         var call = call
         var message: InboundMessage?
         var (reply, response): (OutboundMessage, HTTPResponse)
@@ -22,8 +30,8 @@ extension Gateway {
             message = inbound
             let content = try inbound.content(schemas: schemas)
             call.lookUpsOfTransaction = max(50, Self.mostCandidates / content.count)
-            try admit(content.count, for: call)
-            defer { transactions.withLock { $0.release(content.count, of: call.holder) } }
+            try context.transactions.take(content.count, for: call.holder)
+            defer { context.transactions.release(content.count, of: call.holder) }
             let statuses =
                 switch content {
                 case .transfers(let transfers): try await pay(transfers, in: inbound.id ?? "", call, wait: wait)
@@ -31,14 +39,14 @@ extension Gateway {
                 case .statuses(let enquiries): try await respond(to: enquiries, call, wait: wait)
                 case .recalls(let steps): try await pass(on: steps, call, wait: wait)
                 }
-            reply = .statusReport(time: Clocks.wall(), about: (inbound.id ?? "", inbound.definition), statuses)
+            reply = .statusReport(time: context.clock(), about: (inbound.id ?? "", inbound.definition), statuses)
             response = HTTPResponse("", type: "", status: statuses.contains { $0.code == .pending } ? .accepted : .ok)
         } catch let error as MessageError {
-            reply = error.rejection(of: message?.id, time: Clocks.wall())
+            reply = error.rejection(of: message?.id, time: context.clock())
             let isUnreadable = error.code == MessageError.Code.invalidFormat.rawValue
             response = HTTPResponse("", type: "", status: isUnreadable ? .badRequest : .unprocessableEntity)
         } catch {
-            reply = MessageError(Problem(error)).rejection(of: message?.id, time: Clocks.wall())
+            reply = MessageError(Problem(error)).rejection(of: message?.id, time: context.clock())
             response = HTTPResponse(Problem(error))
         }
         guard message?.hasHeader == true else { return response.with(xml: reply.document) }
@@ -46,17 +54,16 @@ extension Gateway {
         return response.with(xml: reply.envelope(from: Agent(name: "Suanpan"), to: receiver))
     }
 
-    /// Inlined into an async function, a typed `throws` crashes the optimiser of Swift 6.3.
-    @inline(never)
-    private func admit(_ count: Int, for call: Call) throws {
-        try transactions.withLock { try $0.take(count, for: call.holder) }
-    }
-
     // MARK: - pacs.008 and pacs.004
 
     private func pay(_ transfers: [CreditTransfer], in messageID: String, _ call: Call, wait: Duration) async throws
         -> [TransactionStatus]
     {
+        // A customer's bank is often no participant. But it may have become one a moment ago.
+        let banks = transfers.flatMap { [$0.debtorAgent, $0.creditorAgent] }.compactMap { $0 }
+        _ = try await agentCache.agents(of: self, tolerance: .seconds(1)) { agents in
+            banks.allSatisfy { !agents.participants($0).isEmpty }
+        }
         let agents = try await agentCache.agents(of: self) { agents in
             transfers.allSatisfy { transfer in
                 [transfer.sender, transfer.receiver].allSatisfy { !agents.participants($0).isEmpty }
@@ -65,15 +72,18 @@ extension Gateway {
         // The creditor gets all requests of a message at once, and needs time for each. The ledger lets a retry
         // have another timeout.
         let timeout = Duration.milliseconds(30 * transfers.count)
-        let submissions = try transfers.map { try submission($0, timeout: timeout, call, agents) }
+        let made = try transfers.map { try submission($0, timeout: timeout, call, agents) }
+        let submissions = made.map(\.submission)
         try Self.requireDistinct(submissions, paths: transfers.map(\.path))
         try await refuse(submissions, because: transfers.map(\.wrongIBAN), call)
         let names = zip(transfers, submissions).map { SenderNames($1.record.id.debtor).all(of: $0, in: messageID) }
-        return try await statuses(of: bound(submissions, to: names), transfers.map(\.identification), wait: wait)
+        return try await statuses(
+            of: submitter.bound(submissions, to: names), transfers.map(\.identification), detours: made.map(\.detour),
+            wait: wait)
     }
 
     private func submission(_ transfer: CreditTransfer, timeout: Duration, _ call: Call, _ agents: AgentDirectory)
-        throws -> Submission
+        throws -> (submission: Submission, detour: Reason?)
     {
         let amount = transfer.amount
         let path = transfer.path
@@ -91,17 +101,36 @@ extension Gateway {
             return Party(account: customer.account, name: TextForm.name.cleaned(customer.name))
         }
         let id = PaymentID(sender: senders[0], day: transfer.day, isoReference: transfer.reference)
-        // The ledger rejects an unknown agent. So the rejection is final, and an earlier try keeps its outcome.
+        let detour = receivers.first.flatMap { Self.detour(of: transfer, from: senders[0], to: $0, agents) }
+        // The ledger rejects a record without a creditor. So the rejection of an unknown agent or of a detour is final,
+        // and an earlier try keeps its outcome.
         var record = Instruction(
             id: id.transaction, kind: .payout, amount: amount.units, currency: amount.currency.number,
-            creditor: receivers.first ?? .none)
+            creditor: detour == nil ? receivers.first ?? .none : .none)
         record.requestAuthorisation(by: .creditor, timeout: timeout)
         var message = Message(
             id: id, amount: amount.units, currency: amount.currency, debtor: try party(transfer.debtor, "Dbtr"),
             creditor: try party(transfer.creditor, "Cdtr"), text: TextForm.remittance.cleaned(transfer.text))
         message.iso20022 = try transfer.canonical()
         let alias = transfer.identification.uetr == nil ? nil : transfer.identification.transaction
-        return try Submission(record, message, key: key, alias: alias)
+        return (try Submission(record, message, key: key, alias: alias), detour)
+    }
+
+    /// Why a transfer is rejected whose customer banks with one participant, while another one sends or receives it.
+    /// The ledger would look for the account's block at the wrong participant, and a gateway may not read the blocks.
+    private static func detour(
+        of transfer: CreditTransfer, from sender: ParticipantID, to receiver: ParticipantID, _ agents: AgentDirectory
+    ) -> Reason? {
+        let sides = [
+            (transfer.debtorAgent, sender, "DbtrAgt", "InstgAgt"),
+            (transfer.creditorAgent, receiver, "CdtrAgt", "InstdAgt"),
+        ]
+        for case (let bank?, let participant, let role, let rightRole) in sides
+        where agents.isOtherParticipant(bank, than: participant) {
+            return Reason(
+                code: "AGNT", text: "\(role) is a participant itself: name it as \(rightRole), in a new transaction")
+        }
+        return nil
     }
 
     private func refund(_ returns: [PaymentReturn], _ call: Call, wait: Duration) async throws -> [TransactionStatus] {
@@ -110,7 +139,7 @@ extension Gateway {
         try await refuse(submissions, because: returns.map(\.wrongIBAN), call)
         let references = returns.map { Identification(transaction: $0.reference) }
         let names = submissions.map { [SenderNames($0.record.id.debtor).name(ofReturn: $0)] }
-        return try await statuses(of: bound(submissions, to: names), references, wait: wait)
+        return try await statuses(of: submitter.bound(submissions, to: names), references, wait: wait)
     }
 
     private func submission(_ refund: PaymentReturn, _ call: Call) async throws -> Submission {
@@ -150,18 +179,22 @@ extension Gateway {
     }
 
     private func statuses(
-        of submissions: [Submission], _ references: [Identification], wait: Duration
+        of submissions: [Submission], _ references: [Identification], detours: [Reason?] = [], wait: Duration
     ) async throws -> [TransactionStatus] {
-        var results = await submit(submissions, wait: wait)[...]
+        var results = await submitter.submit(submissions, wait: wait)[...]
+        var detours = detours[...]
         var undecided: [Problem] = []
         let statuses = zip(submissions, references).map { submission, identification in
+            let detour = detours.popFirst() ?? nil
             var status: TransactionStatus
             switch results.removeFirst() {
             case let result where submission.objection != nil && (try? result.get())?.status != .accepted:
                 // Another id has its reference, and may be paid. So even a rejection of this id is no RJCT.
                 status = TransactionStatus(
                     .pending, because: MessageError(.duplicate, submission.objection?.detail ?? ""))
-            case .success(let payment): status = TransactionStatus(payment)
+            case .success(var payment):
+                if let detour, payment.outcome == .creditorUnknown { payment.declineReason = detour }
+                status = TransactionStatus(payment)
             case .failure(let problem) where problem.code == .idConflict:
                 // A bank takes RJCT for the status of the UETR, whichever of its transactions the ledger has.
                 // A return is never the retry of a payment, though both may have the same reference.
@@ -189,7 +222,7 @@ extension Gateway {
         try Self.requireDistinct(submissions, paths: steps.map(\.path))
         let end = ContinuousClock.now + wait
         let results = await submissions.concurrentResults {
-            try await self.send(notice: $0, wait: ContinuousClock.now.duration(to: end))
+            try await self.notices.send(notice: $0, wait: ContinuousClock.now.duration(to: end))
         }
         if results.allSatisfy({ (try? $0.get()) == nil }) { _ = try results[0].get() }
         return zip(steps, results).map { step, result in
@@ -249,9 +282,10 @@ extension Gateway {
         do {
             var payment = try await original(of: enquiry, call)
             switch enquiry.response {
-            case .approved: payment = try await respond(.approved(agreement: nil), to: payment, of: call, wait: wait)
+            case .approved:
+                payment = try await authorisations.send(.approved(agreement: nil), to: payment, for: call, wait: wait)
             case .declined(let outcome, let reason):
-                payment = try await respond(.declined(outcome, reason), to: payment, of: call, wait: wait)
+                payment = try await authorisations.send(.declined(outcome, reason), to: payment, for: call, wait: wait)
             case nil: break
             }
             status = TransactionStatus(payment)

@@ -8,7 +8,7 @@ import SuanpanWire
 import Synchronization
 
 /// What a payment's description needs besides its record and its message.
-extension Gateway {
+extension Lookups {
     /// The lines of a member, with all that events and statements show.
     func described(_ lines: [PaymentNotification], for party: ParticipantID) async throws -> [PaymentView] {
         try await described(views(of: lines), for: party)
@@ -16,6 +16,7 @@ extension Gateway {
 
     /// Adds the originals of refunds and recalls, and the authorisers' own reasons for declines.
     func described(_ views: [PaymentView], for party: ParticipantID) async throws -> [PaymentView] {
+        guard views.contains(where: \.lacksDetails) else { return views }
         let wanted = Set(views.compactMap { $0.record.refund?.original ?? NoticeView($0)?.record.notice?.recalled })
             .union(views.compactMap { $0.message?.notice?.answers?.transaction })
         let names = views.map { view in view.outcome.flatMap { Self.name(ofDecline: $0, of: view.record.id) } }
@@ -35,8 +36,14 @@ extension Gateway {
     /// Adds the details to the payment of a reply. If a store fails, returns the payment without them, because the
     /// caller needs the outcome most.
     func described(_ view: PaymentView, for party: ParticipantID) async -> PaymentView {
-        guard view.record.kind == .refund || view.status == .rejected else { return view }
-        return (try? await described([view], for: party)[0]) ?? view
+        (try? await described([view], for: party)[0]) ?? view
+    }
+
+    /// The same for the payments of a reply to many.
+    func describe(_ results: inout [PaymentResult], for party: ParticipantID) async {
+        let lacking = results.payments(where: \.lacksDetails)
+        guard !lacking.isEmpty, let views = try? await described(lacking.map(\.view), for: party) else { return }
+        for (old, view) in zip(lacking, views) { results[old.position] = .success(view) }
     }
 
     /// Adds to each rejection where the payer can repair its cause, and until when the purchase can be resumed.
@@ -64,13 +71,14 @@ extension Gateway {
         }
     }
 
-    /// Stores the authoriser's own reason before its decline is sent, so that whoever sees the decline finds it.
-    func keep(_ reason: Reason, ofDecline outcome: Outcome, of request: Instruction) async {
-        guard let name = Self.name(ofDecline: outcome, of: request.id), let authoriser = request.authoriser else {
-            return
+    /// Stores the authoriser's own reasons before its declines are sent, so that whoever sees one finds its reason.
+    func keepReasons(of responses: [(TransactionID, AuthorisationResponse)], by authoriser: ParticipantID) async {
+        let bindings = responses.compactMap { id, response -> Binding? in
+            guard case .declined(let outcome, let reason?) = response else { return nil }
+            return Self.name(ofDecline: outcome, of: id).map { Binding([$0], to: JSON.bytes(reason), day: id.day) }
         }
         // A full store must not keep a bank from declining.
-        _ = try? await messages.bind([Binding([name], to: JSON.bytes(reason), day: request.id.day)], for: authoriser)
+        if !bindings.isEmpty { _ = try? await messages.bind(bindings, for: authoriser) }
     }
 
     private static func name(ofDecline outcome: Outcome, of id: TransactionID) -> [UInt8]? {
@@ -92,4 +100,9 @@ extension Gateway {
         }
         return Dictionary(try await views(of: lines).map { ($0.record.id, $0) }) { first, _ in first }
     }
+}
+
+extension PaymentView {
+    /// Whether record and message may not say all. A notice that is sent has the status of a rejected payment.
+    fileprivate var lacksDetails: Bool { record.kind == .refund || status == .rejected }
 }

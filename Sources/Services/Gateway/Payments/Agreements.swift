@@ -6,7 +6,11 @@ import SuanpanHTTP
 
 /// The agreements of the members. Their feeds fill the table (see ``MemberFeed``), so it does not matter how a signing,
 /// its approval or an end has reached the cluster. The routes write too, so that a caller reads what it has just done.
-extension Gateway {
+struct Agreements: GatewayPart {
+    let context: GatewayContext
+    let feeds: Feeds
+    let notices: Notices
+
     private static let idForm = "an agreement's id, BANK-INSTITUTION-NUMBER, as in 104-7-78"
 
     private struct EndOrder: RequestBody {
@@ -15,13 +19,13 @@ extension Gateway {
 
         init(_ fields: inout Fields) {
             fields.require("ends")
-            agreement = fields.value("ends", Gateway.idForm) { (text: String) in AgreementID(text) }
+            agreement = fields.value("ends", Agreements.idForm) { (text: String) in AgreementID(text) }
             text = fields.text("text", .remittance)
         }
     }
 
     /// `GET /v1/agreements`
-    func agreements(_ call: Call) async throws -> HTTPResponse {
+    func list(_ call: Call) async throws -> HTTPResponse {
         let party = try call.participant(call.query("participant"))
         let last = call.query("after").flatMap { AgreementID($0) }
         if last == nil, call.query("after") != nil { throw Problem(parameter: "after", "give \(Self.idForm)") }
@@ -33,7 +37,7 @@ extension Gateway {
     }
 
     /// `PUT /v1/agreement-ends/{id}`
-    func endAgreement(_ call: Call) async throws -> HTTPResponse {
+    func end(_ call: Call) async throws -> HTTPResponse {
         let id = try call.id()
         let wait = try call.wait()
         let sender = id.transaction.instructing
@@ -47,7 +51,7 @@ extension Gateway {
         order.about = PaymentID(signing.id)
         order.text = request.text
         order.content.agreement = agreement.number
-        let notice = try await send(notice: order.submission(id, key: key), wait: wait)
+        let notice = try await notices.send(notice: order.submission(id, key: key), wait: wait)
         if notice.status == .rejected, let outcome = notice.outcome {
             throw Problem(
                 .forbidden, "the notice is rejected (\(outcome.name)), and ends nothing: try again with a new id")
@@ -61,40 +65,17 @@ extension Gateway {
 
     private func signing(of id: AgreementID, for party: ParticipantID) async throws -> Instruction? {
         if let known = try await messages.agreement(id) { return known.signing.payment }
-        try await awaitInbox(of: party)
+        try await feeds.awaitInbox(of: party)
         return try await messages.agreement(id)?.signing.payment
     }
 
+}
+
+extension MessageStore {
     /// Stores an accepted signing before its response. If that fails, the feed stores it later.
     func keep(ifSigning view: PaymentView) async {
         guard view.record.kind == .sign, let decision = view.decision else { return }
-        try? await messages.keepAgreements(in: [PaymentNotification(decision, view.record)])
+        try? await keepAgreements(in: [PaymentNotification(decision, view.record)])
     }
 
-    /// Adds an objection to each debit whose agreement has ended. So only an earlier try can give it an outcome.
-    func checkingAgreements(of submissions: [Submission]) async throws -> [Submission] {
-        let ended = try await messages.ended(among: submissions.compactMap(\.record.usedAgreement))
-        if ended.isEmpty { return submissions }
-        return submissions.map { submission in
-            var submission = submission
-            if submission.record.usedAgreement.map(ended.contains) == true { submission.objection = .agreementEnded }
-            return submission
-        }
-    }
-
-    /// Refuses a new debit under an ended agreement before it claims a bill, or takes the place of a failed payment.
-    func checkAgreement(of order: PaymentOrder, as id: TransactionID, with client: SuanpanClient) async throws {
-        guard let number = order.agreement, order.code != nil || order.resumes != nil else { return }
-        if try await hasEnded(AgreementID(number, of: id)), try await client.payment(id) == nil {
-            throw Problem.agreementEnded
-        }
-    }
-
-    func hasEnded(_ id: AgreementID) async throws -> Bool { try await !messages.ended(among: [id]).isEmpty }
-}
-
-extension Problem {
-    fileprivate static let agreementEnded = Problem(
-        .agreementEnded, pointer: "#/agreement",
-        "this agreement has ended: the payer can sign a new one. If you have sent this id before, cancel it")
 }

@@ -10,11 +10,22 @@ import SuanpanText
 import SuanpanWire
 import Synchronization
 
-extension Gateway {
+/// Payments in CSV files.
+final class Batches: GatewayPart {
+    let context: GatewayContext
+    let submitter: Submitter
+    /// The participants of the callers whose batches are running.
+    private let uploading = Mutex<Set<ParticipantID>>([])
+
+    init(context: GatewayContext, submitter: Submitter) {
+        self.context = context
+        self.submitter = submitter
+    }
+
     /// The number of rows that are submitted at once. Other callers get their turns between two portions.
     private static let portion = 500
 
-    private struct BatchSummary: Encodable {
+    private struct BatchSummary: JSONWritable {
         struct Total: Encodable {
             let count: Int
             let amount: String
@@ -41,10 +52,25 @@ extension Gateway {
             rejected = Total(views.filter { $0.status == .rejected })
             self.warnings = warnings.map(Problem.Field.init)
         }
+
+        func write(to json: inout JSONWriter) {
+            json.object { json in
+                json.field("accepted", encoding: accepted)
+                json.field("all", encoding: all)
+                json.field("currency", currency)
+                json.field("file", file)
+                json.field("needsTotal", needsTotal)
+                json.field("open", encoding: open)
+                json.field("rejected", encoding: rejected)
+                json.field("rejectedFile", rejectedFile)
+                json.field("rows", rows)
+                json.field("warnings", encoding: warnings)
+            }
+        }
     }
 
     /// `POST /v1/batches`
-    func payBatch(_ call: Call) async throws -> HTTPResponse {
+    func pay(_ call: Call) async throws -> HTTPResponse {
         let debtor = try call.participant(call.query("participant"))
         let isPreview = try call.choice("preview", of: ["false", "true"]) == "true"
         let format = try call.choice("format", of: ["csv", "rejected", "json"])
@@ -86,7 +112,12 @@ extension Gateway {
         var problems: [Int: Problem.Code] = [:]
         for start in stride(from: 0, to: views.count, by: Self.portion) {
             let rows = batch.rows[start...].prefix(Self.portion)
-            let results = await submit(rows.map(\.submission), wait: wait)
+            let submissions = rows.indices.map { index in
+                var submission = rows[index].submission
+                submission.isStored = !views[index].isFinal
+                return submission
+            }
+            let results = await submitter.submit(submissions, wait: wait)
             for (index, result) in zip(rows.indices, results) where !views[index].isFinal {
                 switch result {
                 case .success(let view): views[index] = view
@@ -206,7 +237,7 @@ extension Gateway {
     private func announce(_ batch: Batch, _ open: [Int], after past: Past) async throws {
         for start in stride(from: 0, to: open.count, by: Self.portion) {
             let part = open[start...].prefix(Self.portion).map { batch.rows[$0].submission }
-            try await messages.put(part.map { (MessageKey(id: $0.record.id, digest: $0.digest), $0.bytes) })
+            try await messages.put(part.map { ($0.name, $0.bytes) })
         }
         let own = Set(batch.rows.map(\.id))
         let keys = try await storedKeys(of: batch.debtor, past.sequences)

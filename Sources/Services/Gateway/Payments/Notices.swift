@@ -5,7 +5,20 @@ import SuanpanWire
 import Synchronization
 
 /// A notice takes the way of a payment: its message goes to the store, and then its record to the cluster.
-extension Gateway {
+final class Notices: GatewayPart {
+    let context: GatewayContext
+    let lookups: Lookups
+    let submitter: Submitter
+    let refunds: Refunds
+    private let noticeQuota = Mutex(NoticeQuota())
+
+    init(context: GatewayContext, lookups: Lookups, submitter: Submitter, refunds: Refunds) {
+        self.context = context
+        self.lookups = lookups
+        self.submitter = submitter
+        self.refunds = refunds
+    }
+
     /// `PUT /v1/recalls/{id}`
     func recall(_ call: Call) async throws -> HTTPResponse {
         let id = try call.id()
@@ -16,7 +29,7 @@ extension Gateway {
         guard [order.original.transaction.debtor, order.original.transaction.instructing].contains(sender) else {
             throw Problem(.forbidden, "only the debtor or the instructing participant of a payment recalls it")
         }
-        let known = try await original(order.original, of: sender, isPayee: false, with: client)
+        let known = try await refunds.original(order.original, of: sender, isPayee: false, with: client)
         return try await HTTPResponse(send(notice: order.submission(id, of: known, key: key), wait: wait))
     }
 
@@ -40,7 +53,7 @@ extension Gateway {
         var submission = submission
         // As an objection, a used-up quota still lets a retry learn its outcome.
         if submission.objection == nil { submission.objection = chargeQuota(for: submission.message) }
-        guard let view = try await NoticeView(submit([submission], wait: wait)[0].get()) else {
+        guard let view = try await NoticeView(submitter.submit(submission, wait: wait)) else {
             preconditionFailure("the result of a submission has its message")
         }
         return view
@@ -58,27 +71,13 @@ extension Gateway {
                 + "this one again later")
     }
 
-    /// The lines of one shard that go into the inbox. While the store is down, all do.
-    ///
-    /// If the store lacks the message of a notice, it has lost it, or the sender has gone round the gateway's quota.
-    /// Nobody can tell which, so such notices are delivered within a quota of their own.
-    func admitted(_ lines: [PaymentNotification], within quota: inout NoticeQuota) async -> [PaymentNotification] {
-        let notices = lines.filter { $0.payment.kind == .notice }
-        guard !notices.isEmpty, let views = try? await views(of: notices) else { return lines }
-        var dropped: Set<TransactionID> = []
-        for (line, view) in zip(notices, views) where view.message == nil {
-            if NoticeView(view)?.status == .sent, quota.take(logged: line) { continue }
-            dropped.insert(line.payment.id)
-        }
-        return lines.filter { !dropped.contains($0.payment.id) }
-    }
-
     /// A notice that a member has received.
     ///
     /// - Throws: `notFound` if neither the cluster nor the inbox has it.
     func notice(_ id: PaymentID, to party: ParticipantID) async throws -> NoticeView {
         guard let client = members[party]?.client,
-            let line = try await payment(id.transaction, of: party, with: client), line.record.creditor == party,
+            let line = try await lookups.payment(id.transaction, of: party, with: client),
+            line.record.creditor == party,
             id.names(line.record), let view = NoticeView(line), view.status == .sent
         else { throw Problem(.notFound, "participant \(party) has received no notice with this id") }
         return view
@@ -106,7 +105,7 @@ package struct NoticeQuota {
     }
 
     /// Counts a notice by its shard's ledger time, because a feed reads a backlog of hours in seconds.
-    fileprivate mutating func take(logged line: PaymentNotification) -> Bool {
+    mutating func take(logged line: PaymentNotification) -> Bool {
         guard let notice = line.payment.notice else { return false }
         let time = origin + Duration.milliseconds(line.decision.ledgerTime.milliseconds)
         return take(notice.subject, from: line.payment.id.instructing, to: notice.recipient, now: time)

@@ -6,7 +6,7 @@ import SuanpanGatewayStore
 import SuanpanHTTP
 
 /// With these routes, a participant that speaks the client protocol exchanges messages with the gateway's members.
-extension Gateway {
+extension Payments {
     /// `PUT /v1/messages/{id}/{digest}`
     func putMessage(_ call: Call) async throws -> HTTPResponse {
         let id = try call.id()
@@ -23,7 +23,7 @@ extension Gateway {
         guard message.id == id else { throw Problem(pointer: "#/id", "give the id of the URL") }
         // Nobody has compared such XML with the other fields, and the creditor would book what it says.
         guard message.iso20022 == nil else { throw Problem(pointer: "#/iso20022", "only a gateway writes this field") }
-        if message.debtor?.account != nil, let problem = cardProblem(in: message) { throw problem }
+        if message.debtor?.account != nil, let problem = submitter.cardProblem(in: message) { throw problem }
         let parties = [
             sender, id.transaction.debtor, message.creditor?.participant, message.original?.transaction.debtor,
         ]
@@ -33,7 +33,7 @@ extension Gateway {
         guard messageDays.contains(id.transaction.day) else {
             throw Problem(.invalid, parameter: "id", "the store takes no messages of this business day")
         }
-        if let problem = chargeQuota(for: message) { throw problem }
+        if let problem = notices.chargeQuota(for: message) { throw problem }
         try await messages.put([(MessageKey(id: id.transaction, digest: digest), bytes)])
         return HTTPResponse(json: ["id": id.description, "digest": digest.description])
     }
@@ -42,7 +42,8 @@ extension Gateway {
     func getMessage(_ call: Call) async throws -> HTTPResponse {
         let id = try call.id()
         let digest = try call.digest()
-        let payment = try await payment(id, seenBy: call.caller.participants, with: call.members.values.map(\.client))
+        let payment = try await lookups.payment(
+            id, seenBy: call.caller.participants, with: call.members.values.map(\.client))
         // A destination leg has no message of its own, and that of its source leg has the payer's account and price.
         guard payment.message != nil, payment.record.messageDigest == digest,
             let bytes = try await messages.get([MessageKey(id: id.transaction, digest: digest)])[0]

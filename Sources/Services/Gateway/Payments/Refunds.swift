@@ -1,41 +1,67 @@
 import SuanpanClearingModel
+import SuanpanClient
 import SuanpanGatewayModel
-import SuanpanGatewayStore
-import SuanpanWire
-import Synchronization
+import SuanpanHTTP
+import SuanpanProducts
 
-/// The refunds that a payment's look-up shows.
-extension Gateway {
-    private static let mostRefunds = 1_000
+/// Refunds, and the search for the payment that a refund or a recall gives back.
+struct Refunds: GatewayPart {
+    let context: GatewayContext
+    let lookups: Lookups
+    let submitter: Submitter
+    let feeds: Feeds
 
-    /// `GET /v1/payments/{id}`. If a store fails, the refunds are left out, because the caller needs the outcome most.
-    func paymentWithRefunds(of call: Call) async throws -> PaymentView {
-        var view = try await payment(of: call)
-        let record = view.record
-        if call.parties.contains(record.creditor) {
-            view = await matchingBills([view], for: record.creditor, until: .now + .seconds(5))[0]
+    /// `PUT /v1/refunds/{id}`
+    func refund(_ call: Call) async throws -> HTTPResponse {
+        let id = try call.id()
+        let wait = try call.wait()
+        let payee = id.transaction.instructing
+        let client = try call.member(payee).client
+        guard id.transaction.debtor == payee else {
+            throw Problem(.invalid, parameter: "id", "the payee refunds, so the id begins with \(payee)-\(payee)-")
         }
-        guard view.status == .accepted, record.kind != .refund,
-            let party = [record.creditor, record.id.debtor].first(where: call.parties.contains),
-            var lines = try? await inbox.refunds(of: record, for: party, limit: Self.mostRefunds)
-        else { return view }
-        for (line, until) in newRefunds.withLock({ $0 }) where line.payment.relatedID == record.id {
-            guard .now < until, line.payment.id.debtor == record.creditor,
-                !lines.contains(where: { $0.payment.id == line.payment.id })
-            else { continue }
-            lines.append(line)
+        let order = try call.body(RefundOrder.self)
+        var (original, objection): (Instruction?, Problem?)
+        do {
+            original = try await self.original(order.original, of: payee, isPayee: true, with: client)
+        } catch {
+            objection = Problem(error)
         }
-        lines.sort { $0.decision.ledgerTime < $1.decision.ledgerTime }
-        view.acceptedRefunds = (try? await views(of: lines)) ?? []
-        return view
+        var submission = try order.submission(id, of: original, key: key)
+        if let objection { submission.objection = objection }
+        // The ledger would take a partial refund again, if a clerk entered it once more after midnight.
+        if submission.objection == nil {
+            submission = try await submitter.bound([submission], to: [[SenderNames(payee).name(ofReturn: submission)]])[
+                0]
+        }
+        return try await HTTPResponse(submitter.submit(submission, wait: wait))
     }
 
-    /// Lets a caller find its refund in the very next look-up, although the inbox lags a little behind the cluster.
-    func remember(ifRefund view: PaymentView) {
-        guard view.record.kind == .refund, view.status == .accepted, let decision = view.decision else { return }
-        newRefunds.withLock { refunds in
-            if refunds.count == Self.mostRefunds { refunds.removeFirst() }
-            refunds.append((PaymentNotification(decision, view.record), .now + .seconds(5)))
+    /// The record of a payment that is to be refunded or recalled; `nil` = neither cluster nor inbox has its day.
+    ///
+    /// - Parameter isPayee: whether it must have paid the party. Otherwise its id names the party.
+    /// - Throws: `notFound` unless it is accepted.
+    func original(_ id: PaymentID, of party: ParticipantID, isPayee: Bool, with client: SuanpanClient) async throws
+        -> Instruction?
+    {
+        do {
+            return try await client.refundable(id.transaction) { line in
+                if isPayee, line.payment.creditor != party { return false }
+                return try await id.names(line.payment, message: lookups.views(of: [line])[0].message)
+            } archived: {
+                if let line = try await lookups.finalLine(of: id.transaction, for: party) { return line }
+                try await feeds.awaitInbox(of: party)
+                if let line = try await lookups.finalLine(of: id.transaction, for: party) { return line }
+                if try await inbox.mayLack(id.transaction.day, of: party) { return nil }
+                throw RefundRefusal.notAccepted(nil)
+            }
+        } catch RefundRefusal.isRefund {
+            let advice = isPayee ? "pay anew" : "ask its payee for a new payment"
+            throw Problem(pointer: "#/original", "a refund cannot be refunded: \(advice)")
+        } catch is RefundRefusal {
+            let what = isPayee ? "with this id has paid \(party)" : "has this id"
+            throw Problem(.notFound, pointer: "#/original", "no accepted payment \(what)")
         }
     }
+
 }

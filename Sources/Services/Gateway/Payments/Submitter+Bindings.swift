@@ -45,7 +45,7 @@ extension TransactionID {
 }
 
 /// The ledger pays an id once. But a bank may send a transaction again with a new date or UETR, and so with a new id.
-extension Gateway {
+extension Submitter {
     /// Binds the names of each submission to its id. It gets an objection if another id has one, and may be paid.
     func bound(_ submissions: [Submission], to names: [[[UInt8]]]) async throws -> [Submission] {
         var submissions = submissions
@@ -111,7 +111,7 @@ extension Gateway {
         let firstOpen = try await firstOpenDay(of: sender)
         var dead: Set<[UInt8]> = []
         for (id, reply) in zip(ids, try await client.query(Array(ids))) {
-            let decision = reply.status == .expired ? try await finalLine(of: id, for: sender)?.decision : reply
+            let decision = reply.status == .expired ? try await lookups.finalLine(of: id, for: sender)?.decision : reply
             let isRejected = decision?.status == .decided && decision?.isFinal == true && decision?.outcome != .accepted
             if isRejected || reply.status == .notFound && id.day < firstOpen { dead.insert(id.value) }
         }

@@ -3,116 +3,173 @@ import SuanpanClient
 import SuanpanClientCore
 import SuanpanGatewayModel
 import SuanpanGatewayStore
+import SuanpanSQL
 
-extension Gateway {
+/// The one way of all payments and notices to the cluster, whatever their format, and however many a request has.
+///
+/// ```
+///  requests ──▶ group: check agreements ──▶ sync messages ──▶ submit ──▶ each request: wait for authorisers
+/// ```
+final class Submitter: GatewayPart {
+    /// What the submissions of a group have in common. So none fails or waits because of another's shard, day, share
+    /// of the store or patience, and each caller has its own turns at the store.
+    private struct Group: Hashable {
+        let tenant: UInt64
+        let sender: ParticipantID
+        let shard: ShardID
+        let day: BusinessDay
+        let seconds: Int64
+    }
+
+    /// What has become of a submission in its group.
+    private enum FirstReply {
+        case sent(RecordResult)
+        case objected(Problem)
+        case notStored(Problem)
+    }
+
     /// How long the cluster gets for its first reply, even if the caller does not want to wait.
     static let shortestWait = Duration.seconds(1)
+
+    let context: GatewayContext
+    let lookups: Lookups
+    private let cardNetworks: [ParticipantID]
+    private let groups = GroupCommit<Group, Submission, FirstReply>()
+
+    init(context: GatewayContext, lookups: Lookups, cardNetworks: [ParticipantID]) {
+        self.context = context
+        self.lookups = lookups
+        self.cardNetworks = cardNetworks
+    }
+
+    func submit(_ submission: Submission, wait: Duration) async throws -> PaymentView {
+        try await submit([submission], wait: wait)[0].get()
+    }
 
     /// Syncs the messages to the store, submits the records, and waits for their final outcomes.
     ///
     /// The caller has checked that its caller may act for each instructing participant.
     ///
     /// - Returns: one result for each submission. A problem says that this call has not sent or changed anything.
-    func submit(_ submissions: [Submission], wait: Duration) async -> [Result<PaymentView, Problem>] {
+    func submit(_ submissions: [Submission], wait: Duration) async -> [PaymentResult] {
         let end = ContinuousClock.now + wait
         let days = messageDays
-        let members = members
-        // A record is sent only after its message is stored. So these default results remain for payments of days for
-        // which the store takes no messages.
-        var results: [Result<PaymentView, Problem>] = submissions.map {
-            ($0.record.id.day < days.lowerBound ? .dayExpired : $0.objection).map { .failure($0) }
-                ?? .success(PaymentView($0, .dayNotOpen))
-        }
-        var sent: [Int] = []
-        for (position, submission) in submissions.enumerated() where days.contains(submission.record.id.day) {
-            if let problem = cardProblem(in: submission.message) {
+        let slots = reader.topology.slots
+        let tenant = Tenant.current
+        var results = [PaymentResult](awaiting: submissions.count)
+        var parts: [Group: Positioned<Submission>] = [:]
+        for (position, submission) in submissions.enumerated() {
+            let id = submission.record.id
+            // A record is sent only after its message is stored, and the store takes only some days.
+            if id.day < days.lowerBound {
+                results[position] = .failure(.dayExpired)
+            } else if id.day > days.upperBound {
+                results[position] =
+                    submission.objection.map { .failure($0) } ?? .success(PaymentView(submission, .dayNotOpen))
+            } else if cardNetworks.contains(id.debtor), let problem = cardProblem(in: submission.message) {
                 results[position] = .failure(problem)
             } else {
-                sent.append(position)
+                let group = Group(
+                    tenant: tenant, sender: id.instructing, shard: slots.route(id), day: id.day,
+                    seconds: wait.components.seconds)
+                parts[group, default: Positioned()].append(submission, at: position)
             }
         }
-        for (sender, positions) in Dictionary(grouping: sent, by: { submissions[$0].record.id.instructing }) {
-            do {
-                guard let client = members[sender]?.client else {
-                    throw Problem(.forbidden, "this gateway does not serve participant \(sender)")
-                }
-                let part = try await checkingAgreements(of: positions.map { submissions[$0] })
-                let allowed = part.filter { $0.objection == nil }
-                try await messages.put(allowed.map { (MessageKey(id: $0.record.id, digest: $0.digest), $0.bytes) })
-                for (position, result) in zip(positions, await send(part, with: client, until: end)) {
-                    results[position] = result
-                }
-            } catch {
-                for position in positions { results[position] = .failure(Problem(error)) }
-            }
-        }
+        await results.place(parts) { await self.submit($1, in: $0, until: end) }
         return results
     }
 
-    /// No card number may reach the store.
-    func cardProblem(in message: Message) -> Problem? {
-        if message.notice != nil, message.debtor == nil { return nil }
-        guard cardNetworks.contains(message.id.transaction.debtor), message.debtor?.account?.isCardNumber != false
-        else { return nil }
-        return Problem(pointer: "#/debtor/account", "give the card network's token, and never a card number")
-    }
-
-    private func send(
-        _ submissions: [Submission], with client: SuanpanClient, until end: ContinuousClock.Instant
-    ) async -> [Result<PaymentView, Problem>] {
-        var results = submissions.map { Result<PaymentView, Problem>.success(PaymentView($0, nil)) }
-        let time = max(ContinuousClock.now.duration(to: end), Self.shortestWait)
-        let allowed = submissions.indices.filter { submissions[$0].objection == nil }
-        // The record that has each of these ids must be looked up.
-        var doubtful = submissions.indices.filter { submissions[$0].objection != nil }
-        let completions = try? await client.submit(allowed.map { submissions[$0].record }, within: time)
-        for (position, completion) in zip(allowed, completions ?? []) {
-            switch completion.result {
-            case .decided(let decision): results[position] = .success(PaymentView(submissions[position], decision))
-            case .conflict: doubtful.append(position)
-            case .refused(let code): results[position] = .failure(Problem(ClientError.refused(Refusal(code))))
-            case .expired: results[position] = .failure(.dayExpired)
-            case .unknown: break
-            }
+    private func submit(_ submissions: [Submission], in group: Group, until end: ContinuousClock.Instant) async
+        -> [PaymentResult]
+    {
+        guard let client = members[group.sender]?.client else {
+            let problem = Problem(.forbidden, "this gateway does not serve participant \(group.sender)")
+            return submissions.map { _ in .failure(problem) }
         }
-        let earlier = await doubtful.concurrentResults { try await self.earlierTry(of: submissions[$0], with: client) }
-        for (position, line) in zip(doubtful, earlier) {
-            results[position] = line.mapError(Problem.init)
-                .map { PaymentView($0.payment, $0.decision, message: submissions[position].message) }
+        let replies = await groups.run(submissions, under: group, commit: store) { all, failure in
+            if let failure { return all.map { _ in .notStored(failure) } }
+            let records = all.compactMap { $0.objection == nil ? $0.record : nil }
+            var sent = (try? await client.submit(records, within: max(end - .now, Self.shortestWait)))?[...] ?? []
+            return all.map { $0.objection.map { .objected($0) } ?? .sent(sent.popFirst()?.result ?? .unknown) }
         }
+        var results = await results(of: submissions, after: replies, with: client)
         await awaitAuthorisers(of: &results, with: client, until: end)
-        for position in results.indices {
-            guard case .success(var view) = results[position] else { continue }
-            // Only the bank's approval has the number of an agreement.
-            if view.record.kind == .sign, view.status == .accepted {
-                let approval = try? await client.payment(view.record.id)?.instruction
-                view = PaymentView(
-                    approval ?? view.record, approval == nil ? nil : view.decision, message: view.message)
-                await keep(ifSigning: view)
-            }
-            remember(ifRefund: view)
-            results[position] = .success(await described(view, for: view.record.id.instructing))
-        }
+        await rememberProducts(among: &results, with: client)
+        await lookups.describe(&results, for: group.sender)
         return results
+    }
+
+    /// Adds the objections of the agreements, and syncs the messages of the submissions that have none.
+    private func store(_ submissions: [Submission]) async -> (checked: [Submission], failure: Problem?) {
+        let checked = await checkingAgreements(of: submissions)
+        do {
+            try await messages.put(
+                checked.compactMap { $0.objection != nil || $0.isStored ? nil : ($0.name, $0.bytes) })
+        } catch {
+            return (checked, Problem(error))
+        }
+        for stored in checked where stored.objection == nil {
+            lookups.recentMessages.add(stored.shared, as: stored.name, bytes: stored.bytes.count)
+        }
+        return (checked, nil)
+    }
+
+    private func results(of submissions: [Submission], after replies: [FirstReply], with client: SuanpanClient) async
+        -> [PaymentResult]
+    {
+        var results = [PaymentResult](awaiting: submissions.count)
+        // The record that has each of these ids must be looked up.
+        var doubtful = Positioned<Submission>()
+        for (position, var submission) in submissions.enumerated() {
+            switch replies[position] {
+            case .sent(.decided(let decision)): results[position] = .success(PaymentView(submission, decision))
+            case .sent(.unknown): results[position] = .success(PaymentView(submission, nil))
+            case .sent(.refused(let code)): results[position] = .failure(Problem(ClientError.refused(Refusal(code))))
+            case .sent(.expired): results[position] = .failure(.dayExpired)
+            case .notStored(let problem): results[position] = .failure(problem)
+            case .sent(.conflict): doubtful.append(submission, at: position)
+            case .objected(let objection):
+                submission.objection = objection
+                doubtful.append(submission, at: position)
+            }
+        }
+        guard !doubtful.values.isEmpty else { return results }
+        let earlier = await doubtful.values.concurrentResults(startingBefore: .now + client.timeout) {
+            let line = try await self.earlierTry(of: $0, with: client)
+            return PaymentView(line.payment, line.decision, message: $0.message)
+        }
+        results.place(earlier.map { $0.mapError(Problem.init) }, at: doubtful.positions)
+        return results
+    }
+
+    /// Lets a caller find its accepted signings and refunds in its very next request.
+    private func rememberProducts(among results: inout [PaymentResult], with client: SuanpanClient) async {
+        let products = results.payments {
+            ($0.record.kind == .sign || $0.record.kind == .refund) && $0.status == .accepted
+        }
+        for (position, view) in products {
+            lookups.remember(ifRefund: view)
+            guard view.record.kind == .sign else { continue }
+            // Only the bank's approval has the number of an agreement.
+            let approval = try? await client.payment(view.record.id)?.instruction
+            let signing = PaymentView(
+                approval ?? view.record, approval == nil ? nil : view.decision, message: view.message)
+            await messages.keep(ifSigning: signing)
+            results[position] = .success(signing)
+        }
     }
 
     /// Waits for the last of the reserved payments, and then queries the others together, until none is left.
     private func awaitAuthorisers(
-        of results: inout [Result<PaymentView, Problem>], with client: SuanpanClient, until end: ContinuousClock.Instant
+        of results: inout [PaymentResult], with client: SuanpanClient, until end: ContinuousClock.Instant
     ) async {
-        var open = results.enumerated().compactMap { position, result in
-            if case .success(let view) = result, view.outcome == .reserved {
-                (position: position, view: view)
-            } else {
-                nil
-            }
-        }
+        var open = results.payments { $0.outcome == .reserved }
         while .now < end, var last = open.popLast() {
             let left = ContinuousClock.now.duration(to: end)
             let outcome = try? await client.finalOutcome(of: last.view.record.id, within: left)
             last.view.decision = outcome ?? last.view.decision
             results[last.position] = .success(last.view)
-            if Task.isCancelled { return }
+            if open.isEmpty || Task.isCancelled { return }
             let time = max(ContinuousClock.now.duration(to: end), Self.shortestWait)
             guard let decisions = try? await client.query(open.map(\.view.record.id), within: time) else { continue }
             for (index, decision) in decisions.enumerated() where decision.status == .decided && decision.isFinal {
@@ -133,7 +190,7 @@ extension Gateway {
         }
         if record.kind == .queryOrVoid { return PaymentNotification(status.decision, submission.record) }
         if submission.isRetry(of: record) { return PaymentNotification(status.decision, record) }
-        let other = try await views(of: [PaymentNotification(status.decision, record)])[0]
+        let other = try await lookups.views(of: [PaymentNotification(status.decision, record)])[0]
         guard submission.id.names(record, message: other.message) else { throw Problem.collision }
         let advice =
             record.kind == .notice || submission.record.kind == .notice
@@ -142,17 +199,38 @@ extension Gateway {
         throw Problem(.idConflict, advice, payment: PaymentView(record, status.decision, withoutMessage: other.id))
     }
 
-    /// Sends a record that ends a reservation or voids an id.
+    /// No card number may reach the store.
+    func cardProblem(in message: Message) -> Problem? {
+        if message.notice != nil, message.debtor == nil { return nil }
+        guard cardNetworks.contains(message.id.transaction.debtor), message.debtor?.account?.isCardNumber != false
+        else { return nil }
+        return Problem(pointer: "#/debtor/account", "give the card network's token, and never a card number")
+    }
+
+}
+
+extension Submission {
+    /// The key of its message in the store.
+    var name: MessageKey { MessageKey(id: record.id, digest: digest) }
+}
+
+extension SuanpanClient {
+    /// Sends records that end reservations or void ids.
     ///
-    /// - Returns: the outcome of the payment, whatever has decided it; `nil` = unknown.
-    func end(with record: Instruction, by client: SuanpanClient, within time: Duration) async throws -> Decision? {
-        do {
-            return try await client.submit(record, within: max(time, Self.shortestWait))
-        } catch {
-            switch error {
-            case .idConflict(let decision): return decision
-            case .outcomeUnknown(let cause) where cause != .expired: return nil
-            default: throw error
+    /// - Returns: the outcome of each payment, whatever has decided it; `nil` = unknown.
+    func end(with records: [Instruction], within time: Duration) async -> [Result<Decision?, Problem>] {
+        guard let completions = try? await submit(records, within: max(time, Submitter.shortestWait)) else {
+            return records.map { _ in .success(nil) }
+        }
+        return completions.map { completion in
+            switch completion.result {
+            case .decided(var decision), .conflict(var decision):
+                // The reservation has ended since its look-up, and only the sender's cancellation leaves no trace.
+                if decision.outcome == .notReserved { decision.outcomeCode = Outcome.voided.rawValue }
+                return .success(decision)
+            case .unknown: return .success(nil)
+            case .refused(let code): return .failure(Problem(ClientError.refused(Refusal(code))))
+            case .expired: return .failure(.dayExpired)
             }
         }
     }

@@ -1,6 +1,7 @@
 import NIOCore
 import NIOHTTP1
 import SuanpanClearingModel
+import SuanpanGatewayModel
 import SuanpanHTTP
 import SuanpanTLS
 
@@ -11,11 +12,12 @@ final class CallerConnection {
         let isRead: Bool
         /// Whether the request may cover thousands of payments, as a batch or a statement does.
         let isBulk: Bool
+        let isPoll: Bool
+        /// The name of the list in the body, if the route takes many items.
+        let list: String?
         let start: NIODeadline
         var held: [(quota: Quota, count: Int)] = []
         var task: Task<Void, Never>?
-
-        var isPoll: Bool { route == "GET /v1/events" }
     }
 
     let channel: any Channel
@@ -84,15 +86,16 @@ final class CallerConnection {
     }
 
     private func admit(_ head: HTTPRequestHead) throws(HTTPError) -> Int {
-        let bare = HTTPRequest(head: head)
-        let isHealth = head.method == .GET && bare.path == "/healthz"
-        let route = isHealth ? GatewayListener.healthRoute : Gateway.routes.key(of: bare) ?? "other"
-        let limit = listener.service.bodyLimit(head)
+        let match = Gateway.routes.route(of: head)
+        let isHealth = head.method == .GET && head.path == "/healthz"
+        let limit = listener.service.bodyLimit?(head) ?? match?.route.bodyLimit ?? Message.maximumBytes
         let length = head.bodyLength ?? limit
-        let isStatement = route.contains(" /v1/statements/")
+        let kind = match?.route.kind ?? .usual
         let request = OpenRequest(
-            route: route, isRead: head.method == .GET || isStatement,
-            isBulk: isStatement || route == "POST /v1/batches" || min(length, limit) > 64 << 10, start: .now())
+            route: isHealth ? GatewayListener.healthRoute : match?.key ?? "other",
+            isRead: head.method == .GET || kind == .statement,
+            isBulk: kind == .statement || kind == .batch || kind == .usual && min(length, limit) > 64 << 10,
+            isPoll: kind == .poll, list: match?.route.list, start: .now())
         open = request
         try count()
         try listener.rate.take(for: caller, now: request.start)
@@ -115,15 +118,17 @@ final class CallerConnection {
         case .success where open?.route == GatewayListener.healthRoute:
             send(listener.health, on: connection)
         case .success(let request):
-            let loop = channel.eventLoop
-            let bound = NIOLoopBound(self, eventLoop: loop)
+            if let list = open?.list, let bulk = try? BulkRequest(Array(buffer: request.body), list: list) {
+                listener.rate.charge(bulk.count - 1, to: caller)
+            }
+            let bound = NIOLoopBound(self, eventLoop: channel.eventLoop)
             let lane = listener.lane(of: caller, isBulk: open?.isBulk == true)
             open?.task = lane.start {
                 [respond = listener.service.respond, faults = listener.service.faults, authority] in
                 let response = await respond(request, authority)
                 if response.nextPart != nil { await connection.stream(response) }
                 let fault = faults?.fault(of: response, to: request)
-                loop.execute { bound.value.deliver(response, with: fault, on: connection) }
+                return { bound.value.deliver(response, with: fault, on: connection) }
             }
             if listener.isStopping { drain() }
         }
@@ -150,8 +155,10 @@ final class CallerConnection {
         open?.task = nil
         guard http != nil, let open else { return release() }
         do {
-            // A caller that reads nothing must not leave a thousand long responses here. It can repeat a read.
-            if open.isRead, response.nextPart == nil, response.bytes.count > listener.limits.http.bodyBytes {
+            // A caller that reads nothing must not leave a thousand long responses here. It can repeat a read, or
+            // the items of a short request.
+            let isRepeatable = open.isRead || open.list != nil && !open.isBulk
+            if isRepeatable, response.nextPart == nil, response.bytes.count > listener.limits.http.bodyBytes {
                 try take(min(response.bytes.count, listener.bytes.limit.each), of: listener.bytes)
             }
             send(response, on: connection)

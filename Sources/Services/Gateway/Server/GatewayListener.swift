@@ -40,9 +40,6 @@ final class GatewayListener {
     private var lanes: [Caller: (usual: Lane, bulk: Lane)] = [:]
     /// The responses that wait for their turn. A caller is here while its responses are paced.
     private var paced: [Caller: Deque<() -> Void>] = [:]
-    private var lastServed: (caller: Caller, at: NIODeadline) = (nil, .distantPast)
-    /// Until then, several callers count as active.
-    private var sharedUntil = NIODeadline.distantPast
     private var nextRefusalLine = NIODeadline.distantPast
 
     init(
@@ -81,30 +78,27 @@ final class GatewayListener {
     func lane(of caller: Caller, isBulk: Bool) -> Lane {
         // The tenants below 2³² are the senders of the requests to which the gateway responds itself.
         let first = 1 << 32 + 2 * UInt64(lanes.count)
-        let pair = lanes[caller] ?? (Lane(tenant: first), Lane(tenant: first + 1))
+        let pair = lanes[caller] ?? (Lane(tenant: first, loop: loop), Lane(tenant: first + 1, loop: loop))
         lanes[caller] = pair
         return isBulk ? pair.bulk : pair.usual
     }
 
-    /// Sends a response. While several callers are active, each gets at most four a millisecond. A connection's next
-    /// request follows its response, so the hundreds of one caller cannot fill each iteration of the event loop.
+    /// Sends a response. A caller gets only a few between two looks at the sockets. A connection's next request follows
+    /// its response, so the hundreds of one caller cannot fill each iteration of the event loop.
     func pace(for caller: Caller, _ send: @escaping () -> Void) {
-        let now = NIODeadline.now()
-        if caller != lastServed.caller { sharedUntil = lastServed.at + .seconds(1) }
-        lastServed = (caller, now)
         if paced[caller]?.append(send) != nil { return }
-        guard now < sharedUntil else { return send() }
         paced[caller] = [send]
-        sendPaced(of: caller)
+        loop.assumeIsolated().execute { self.sendPaced(of: caller) }
     }
 
     private func sendPaced(of caller: Caller) {
-        guard let count = paced[caller]?.count, count > 0 else { return paced[caller] = nil }
-        for _ in 1...(.now() < sharedUntil ? 4 : count) {
+        for _ in 1...8 {
             let send = paced[caller]?.popFirst()
             send?()
         }
-        loop.assumeIsolated().scheduleTask(in: .milliseconds(1)) { self.sendPaced(of: caller) }
+        guard paced[caller]?.isEmpty == false else { return paced[caller] = nil }
+        // Without a pause, NIO would not poll its sockets. It is shorter than the work that these responses bring.
+        loop.assumeIsolated().scheduleTask(in: .microseconds(100)) { self.sendPaced(of: caller) }
     }
 
     func endHandshake(of connection: CallerConnection) {

@@ -31,7 +31,7 @@ package final class GatewayServer: Sendable {
     ///   - credentials: reads the files. The server calls it every second.
     package init(
         service: GatewayService, host: String, port: Int, adminHost: String = "127.0.0.1", adminPort: Int,
-        credentials: @escaping @Sendable () throws -> TLSCredentials, cluster: ClusterID, limits: GatewayLimits? = nil,
+        credentials: @escaping @Sendable () throws -> TLSCredentials, cluster: ClusterID, limits: GatewayLimits,
         log: Logger
     ) {
         self.service = service
@@ -42,16 +42,19 @@ package final class GatewayServer: Sendable {
         self.credentials = credentials
         self.cluster = cluster
         self.log = log
-        self.limits = limits ?? GatewayLimits(descriptors: Int(clamping: suanpan_raise_descriptor_limit()))
+        self.limits = limits
     }
 
     package convenience init(
         gateway: Gateway, host: String, port: Int, adminHost: String, adminPort: Int,
-        credentials: @escaping @Sendable () throws -> TLSCredentials, cluster: ClusterID, log: Logger
+        credentials: @escaping @Sendable () throws -> TLSCredentials, cluster: ClusterID, requestsPerSecond: Int,
+        log: Logger
     ) {
+        var limits = GatewayLimits(descriptors: Int(clamping: suanpan_raise_descriptor_limit()))
+        limits.requestsPerSecond = Double(requestsPerSecond)
         self.init(
             service: GatewayService(gateway), host: host, port: port, adminHost: adminHost, adminPort: adminPort,
-            credentials: credentials, cluster: cluster, log: log)
+            credentials: credentials, cluster: cluster, limits: limits, log: log)
     }
 
     /// Serves until a graceful shutdown or a cancellation, and then stops cleanly.

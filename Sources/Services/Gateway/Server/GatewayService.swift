@@ -10,7 +10,8 @@ package struct GatewayService: Sendable {
     enum Check: CaseIterable { case store, cluster, certificates, rates, members }
 
     package var respond: @Sendable (HTTPRequest, Authority) async -> HTTPResponse
-    package var bodyLimit: @Sendable (HTTPRequestHead) -> Int = Gateway.bodyLimit
+    /// The longest body of a request, in bytes; `nil` = that of its route.
+    package var bodyLimit: (@Sendable (HTTPRequestHead) -> Int)?
     package var checkStore: @Sendable () async throws -> Void = {}
     var faults: (any FaultSource)?
     var checkCluster: @Sendable () async throws -> Void = {}
@@ -28,22 +29,28 @@ package struct GatewayService: Sendable {
 
     init(_ gateway: Gateway) {
         respond = gateway.respond
-        faults = gateway.faults
+        faults = gateway.context.faults
         checkStore = gateway.messages.check
         checkCluster = gateway.checkCluster
         checkRates = gateway.checkRates
         checkMembers = gateway.checkStandIn
         follow = gateway.follow
-        fills = { ["event_pages": gateway.eventPages.fill, "transactions": gateway.transactions.withLock { $0.fill }] }
-        inboxLag = { gateway.inboxLag }
-        provider = { gateway.exchange == nil ? nil : gateway.provider.withLock { $0 } }
+        fills = {
+            [
+                "event_pages": gateway.events.pages.fill, "transactions": gateway.context.transactions.fill,
+                "authorisation_pages": gateway.authorisations.pages.fill,
+                "authorisations": gateway.authorisations.quota.fill,
+            ]
+        }
+        inboxLag = { gateway.feeds.inboxLag }
+        provider = { gateway.context.exchange == nil ? nil : gateway.exchanges.providerStatus.withLock { $0 } }
         storeErrors = { gateway.messages.errors }
     }
 }
 
 extension Gateway {
     fileprivate func checkRates() throws {
-        if let reason = exchange?.rates.refusal(at: Clocks.wall()) { throw Problem(.unavailable, reason) }
+        if let reason = context.exchange?.rates.refusal(at: context.clock()) { throw Problem(.unavailable, reason) }
     }
 
     /// Somebody may have written `standIn` into gateway.yaml by hand. Then the ledger does not protect that bank.

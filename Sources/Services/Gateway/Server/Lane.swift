@@ -1,21 +1,79 @@
 import Dispatch
+import NIOCore
 import SuanpanSQL
+import Synchronization
 
 /// Runs the tasks of one caller, one step at a time, on a thread of its own. However many requests the caller opens,
 /// they use one core at most, and wait behind each other instead of before those of other callers.
+///
+/// Requests and responses cross between the event loop and the lane in bunches, because waking the other thread for
+/// each would cost more than reading it.
 final class Lane: TaskExecutor {
+    private struct State {
+        var jobs: [UnownedJob] = []
+        /// Whether the lane's thread will look at this state again.
+        var isAwake = false
+        var deliveries: [@Sendable () -> Void] = []
+    }
+
     private let queue = DispatchQueue(label: "caller")
+    private let state = Mutex(State())
     private let tenant: UInt64
+    private let loop: any EventLoop
 
     /// - Parameter tenant: under this number, its tasks take turns at the stores.
-    init(tenant: UInt64) { self.tenant = tenant }
+    init(tenant: UInt64, loop: any EventLoop) {
+        self.tenant = tenant
+        self.loop = loop
+    }
 
-    func start(_ work: @escaping @Sendable () async -> Void) -> Task<Void, Never> {
-        Tenant.$current.withValue(tenant) { Task(executorPreference: self, operation: work) }
+    /// - Parameter work: returns what the event loop is to do with its result.
+    func start(_ work: @escaping @Sendable () async -> @Sendable () -> Void) -> Task<Void, Never> {
+        Tenant.$current.withValue(tenant) {
+            Task(executorPreference: self) {
+                let delivery = await work()
+                self.add { $0.deliveries.append(delivery) }
+            }
+        }
     }
 
     func enqueue(_ job: consuming ExecutorJob) {
         let job = UnownedJob(job)
-        queue.async { job.runSynchronously(on: self.asUnownedTaskExecutor()) }
+        add { $0.jobs.append(job) }
+    }
+
+    private func add(_ change: (inout State) -> Void) {
+        let wasAwake = state.withLock { state in
+            change(&state)
+            return exchange(&state.isAwake, with: true)
+        }
+        guard !wasAwake else { return }
+        // The event loop first reads all sockets that are ready.
+        if loop.inEventLoop { loop.execute { self.queue.async(execute: self.run) } } else { queue.async(execute: run) }
+    }
+
+    @Sendable private func run() {
+        while let jobs = takeJobs() {
+            var deliveredAt = NIODeadline.now()
+            for job in jobs {
+                job.runSynchronously(on: asUnownedTaskExecutor())
+                guard deliveredAt + .milliseconds(1) < .now() else { continue }
+                deliver()
+                deliveredAt = .now()
+            }
+            deliver()
+        }
+    }
+
+    private func takeJobs() -> [UnownedJob]? {
+        state.withLock { state in
+            state.isAwake = !state.jobs.isEmpty || !state.deliveries.isEmpty
+            return state.isAwake ? exchange(&state.jobs, with: []) : nil
+        }
+    }
+
+    private func deliver() {
+        let deliveries = state.withLock { exchange(&$0.deliveries, with: []) }
+        if !deliveries.isEmpty { loop.execute { for delivery in deliveries { delivery() } } }
     }
 }

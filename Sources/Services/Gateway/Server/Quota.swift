@@ -1,6 +1,7 @@
 import NIOCore
 import SuanpanClearingModel
 import SuanpanHTTP
+import Synchronization
 
 /// What a gateway allows each caller, and all callers together.
 package struct GatewayLimits: Sendable {
@@ -12,7 +13,7 @@ package struct GatewayLimits: Sendable {
     /// The bytes in the bodies of open requests, and in long responses that are not sent yet.
     package var bytes = (each: 32 << 20, all: 128 << 20)
     /// The rate limit of each caller. After a pause of a second, a caller may send this many requests at once.
-    package var requestsPerSecond = 10_000.0
+    package var requestsPerSecond = 20_000.0
     /// Connections that count for no caller yet.
     package var handshakes = 1_024
     package var http = HTTPLimits()
@@ -67,6 +68,21 @@ final class Quota {
     }
 }
 
+/// Limits the items of the requests in progress, for any thread. Even a short request can have a thousand.
+final class ItemQuota: Sendable {
+    private let quota: Mutex<Quota>
+
+    init(_ name: String) { quota = Mutex(Quota(name, (each: 4_096, all: 32_768))) }
+
+    var fill: Double { quota.withLock { $0.fill } }
+
+    /// Inlined into an async function, a typed `throws` crashes the optimiser of Swift 6.3.
+    @inline(never)
+    func take(_ count: Int, for caller: Caller) throws { try quota.withLock { try $0.take(count, for: caller) } }
+
+    func release(_ count: Int, of caller: Caller) { quota.withLock { $0.release(count, of: caller) } }
+}
+
 /// A token bucket for each caller.
 struct RequestRate {
     let perSecond: Double
@@ -77,7 +93,14 @@ struct RequestRate {
     mutating func take(for caller: Caller, now: NIODeadline) throws(HTTPError) {
         let last = buckets[caller] ?? (perSecond, now)
         let tokens = min(perSecond, last.tokens + Double((now - last.time).nanoseconds) / 1e9 * perSecond)
-        guard tokens >= 1 else { throw .later(.tooManyRequests, "you may send \(Int(perSecond)) requests a second") }
+        guard tokens >= 1 else {
+            throw .later(
+                .tooManyRequests,
+                "you may send \(Int(perSecond)) requests or items a second ('requestsPerSecond' in gateway.yaml)")
+        }
         buckets[caller] = (tokens - 1, now)
     }
+
+    /// Counts the further items of a request that was admitted as one. The caller's next requests pay the debt.
+    mutating func charge(_ count: Int, to caller: Caller) { buckets[caller]?.tokens -= Double(count) }
 }

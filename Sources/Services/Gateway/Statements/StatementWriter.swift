@@ -17,17 +17,17 @@ actor StatementWriter {
     }
 
     let format: Format
-    private let gateway: Gateway
+    private let lookups: Lookups
     private let participant: ParticipantID
     /// `nil` after the last part.
     private var lines: BookedLines?
     private var isFirst = true
 
-    init(_ statement: CheckedStatement, format: Format, in gateway: Gateway) {
+    init(_ statement: CheckedStatement, format: Format, in statements: Statements) {
         self.format = format
-        self.gateway = gateway
+        lookups = statements.lookups
         participant = statement.participant
-        lines = gateway.lines(of: statement)
+        lines = statements.lines(of: statement)
     }
 
     /// Returns `nil` after the last part.
@@ -38,7 +38,7 @@ actor StatementWriter {
             part.writeString(format.tail)
             return part.readableBytes == 0 ? nil : part
         }
-        for view in try await gateway.described(some, for: participant) {
+        for view in try await lookups.described(some, for: participant) {
             guard let event = Event(view, for: participant) else { continue }
             if !isFirst { part.writeString(format.separator) }
             part.writeString(format.entry(event))
@@ -49,11 +49,11 @@ actor StatementWriter {
     }
 }
 
-extension Gateway {
+extension Statements {
     func format(_ name: String, of statement: CheckedStatement) async throws -> StatementWriter.Format {
         switch name {
         case "csv": statement.csv
-        case "camt.053": statement.camt053(try await agentCache.agents(of: self), reader.topology)
+        case "camt.053": statement.camt053(try await agentCache.agents(of: self), reader.topology, now: context.clock())
         default: statement.json
         }
     }
@@ -93,7 +93,7 @@ extension CheckedStatement {
             })
         return .init(
             type: "application/json", head: JSON.text(head).dropLast() + #","entries":["#, separator: ",", tail: "]}\n"
-        ) { JSON.text($0) }
+        ) { JSONWriter.text($0) }
     }
 
     /// `suanpan window reconcile` reads these columns.
@@ -146,9 +146,10 @@ extension CheckedStatement {
         return fields + texts.map(Batch.protected)
     }
 
-    fileprivate func camt053(_ agents: AgentDirectory, _ topology: ClusterTopology) -> StatementWriter.Format {
+    fileprivate func camt053(_ agents: AgentDirectory, _ topology: ClusterTopology, now: WallTime)
+        -> StatementWriter.Format
+    {
         let calendar = topology.calendar
-        let now = Clocks.wall()
         let times = sums.times ?? now...now
         let days = calendar.day(at: times.lowerBound)...calendar.day(at: times.upperBound)
         func total(isCredit: Bool) -> StatementFrame.Total {

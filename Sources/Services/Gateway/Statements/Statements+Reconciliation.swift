@@ -6,7 +6,7 @@ import SuanpanHTTP
 import SuanpanSettlement
 import SuanpanText
 
-extension Gateway {
+extension Statements {
     /// `POST /v1/statements/{participant}/{window}/reconciliation`
     func reconcile(_ call: Call) async throws -> HTTPResponse {
         let participant = try call.participant(call.parameters[0])
@@ -36,7 +36,7 @@ extension Gateway {
         while let some = try await lines.next()?.filter({ $0.payment.kind?.isPayment == true }) {
             let others = Array(
                 some.filter { !listed.contains($0.payment.id) }.prefix(Differences.shown - unlisted.count))
-            for view in try await views(of: others) { unlisted[view.record.id] = view.id }
+            for view in try await lookups.views(of: others) { unlisted[view.record.id] = view.id }
             collector.receive(some.filter { listed.contains($0.payment.id) } + others)
         }
         let count = Int(statement.sums.payments.debitCount + statement.sums.payments.creditCount)

@@ -51,7 +51,7 @@ struct BookedLines: Sendable {
     /// The next lines; `nil` after the last one.
     mutating func next() async throws -> [PaymentNotification]? {
         var lines: [PaymentNotification] = []
-        while lines.count < Gateway.eventsOfStep {
+        while lines.count < Events.eventsOfStep {
             while let at = shards.firstIndex(where: \.page.isEmpty) {
                 try Task.checkCancellation()
                 let page = try await inbox.lines(
@@ -88,7 +88,12 @@ struct BookedLines: Sendable {
     }
 }
 
-extension Gateway {
+/// The statements of closed windows.
+struct Statements: GatewayPart {
+    let context: GatewayContext
+    let lookups: Lookups
+    let feeds: Feeds
+
     /// `GET /v1/statements/{participant}/{window}`
     func statement(_ call: Call, format: String) async throws -> HTTPResponse {
         let statement = try await statement(of: call.participant(call.parameters[0]), window: call.window())
@@ -121,10 +126,10 @@ extension Gateway {
             throw Problem(.notFound, "the cluster does not know participant \(participant)")
         }
         // No report has the deposits. So equal sums do not show that the inbox has the whole window.
-        if !isKept { try await awaitInbox(of: participant) }
+        if !isKept { try await feeds.awaitInbox(of: participant) }
         var sums = try await sums(of: participant, in: window)
         if isKept, !sums.payments.hasPayments(of: report) {
-            try await awaitInbox(of: participant)
+            try await feeds.awaitInbox(of: participant)
             sums = try await self.sums(of: participant, in: window)
         }
         let client = try client(of: participant)

@@ -1,0 +1,70 @@
+import Logging
+import SuanpanClearingModel
+import SuanpanClient
+import SuanpanDigests
+import SuanpanGatewayStore
+import SuanpanTestAccounts
+import Synchronization
+
+/// What all parts of a gateway share: the cluster, the stores, the clock and the settings.
+final class GatewayContext: Sendable {
+    let roster: Mutex<[ParticipantID: Member]>
+    /// The client for queries that every certificate may make.
+    let reader: SuanpanClient
+    let key: AccountKey
+    let messages: MessageStore
+    let inbox: Inbox
+    /// `nil` = there is no FX provider.
+    let exchange: ExchangeSettings?
+    /// `nil` = the stand-in takes test accounts for real ones, as it must in a deployed cluster.
+    let testAccounts: TestAccountTokens?
+    let faults: (any FaultSource)?
+    let clock: @Sendable () -> WallTime
+    let log: Logger
+    let agentCache = AgentCache()
+    /// The payments of the bulk requests in progress, and the transactions of ISO 20022 messages.
+    let transactions = ItemQuota("transactions")
+
+    init(
+        members: [ParticipantID: Member], reader: SuanpanClient, key: AccountKey, messages: MessageStore, inbox: Inbox,
+        exchange: ExchangeSettings?, hasTestAccounts: Bool, faults: (any FaultSource)?,
+        clock: @escaping @Sendable () -> WallTime, log: Logger
+    ) {
+        roster = Mutex(members)
+        self.reader = reader
+        self.key = key
+        self.messages = messages
+        self.inbox = inbox
+        self.exchange = exchange
+        testAccounts = hasTestAccounts ? TestAccountTokens(key: key) : nil
+        self.faults = faults
+        self.clock = clock
+        self.log = log
+    }
+}
+
+/// The owner of one subject of a gateway, such as its payments or its statements.
+protocol GatewayPart: Sendable {
+    var context: GatewayContext { get }
+}
+
+extension GatewayPart {
+    var members: [ParticipantID: Member] { context.roster.withLock { $0 } }
+    var reader: SuanpanClient { context.reader }
+    var key: AccountKey { context.key }
+    var messages: MessageStore { context.messages }
+    var inbox: Inbox { context.inbox }
+    var agentCache: AgentCache { context.agentCache }
+    var log: Logger { context.log }
+
+    /// The business day by this machine's clock. No id or record may depend on it.
+    var today: BusinessDay { reader.topology.calendar.day(at: context.clock()) }
+
+    /// The days for which the store takes messages. The cluster keeps no earlier day, and has opened no later one.
+    var messageDays: ClosedRange<BusinessDay> {
+        let today = today
+        return today.before(
+            UInt16(MessageStore.keptDays))...BusinessDay(today.rawValue + UInt16(Limits.maximumOpenDays))
+    }
+
+}

@@ -1,0 +1,78 @@
+import SuanpanClearingModel
+import SuanpanClient
+import SuanpanGatewayModel
+import SuanpanProducts
+import SuanpanText
+
+/// What a payment must pass before it is submitted.
+extension Submitter {
+    /// Adds an objection to each debit that its agreement does not allow. So only an earlier try can give it an outcome.
+    func checkingAgreements(of submissions: [Submission]) async -> [Submission] {
+        let debits = submissions.indices.compactMap { at in submissions[at].record.usedAgreement.map { (at, $0) } }
+        if debits.isEmpty { return submissions }
+        var checked = submissions
+        do {
+            let ended = try await messages.ended(among: debits.map(\.1))
+            let signings = try await messages.signings(of: debits.map(\.1))
+            for (at, id) in debits {
+                let objection = ended.contains(id) ? .agreementEnded : signings[id]?.objection(to: checked[at].record)
+                if let objection { checked[at].objection = objection }
+            }
+        } catch {
+            for (at, _) in debits { checked[at].objection = Problem(error) }
+        }
+        return checked
+    }
+
+    /// Refuses a new payment that will not be sent, before it claims a bill or takes the place of a failed payment.
+    func check(_ submission: Submission, with client: SuanpanClient) async throws {
+        if let problem = cardProblem(in: submission.message) { throw problem }
+        guard let objection = await checkingAgreements(of: [submission])[0].objection else { return }
+        if try await client.payment(submission.record.id) == nil { throw objection }
+    }
+
+    /// Returns if this payment is the only one that replaces the failed one.
+    func note(_ failed: PaymentID, resumedBy submission: Submission, with client: SuanpanClient) async throws {
+        do {
+            try await client.resume(failed.transaction, with: submission.record)
+        } catch let refusal as ResumptionRefusal {
+            let reason =
+                switch refusal {
+                case .needsClaim: "this payment was for a bill: give its 'code' again"
+                case .notFailed: "this payment has not failed: it is accepted, pending or unknown"
+                case .dayOver: "the business day of this payment is over: begin a new purchase"
+                case .replaced(let other):
+                    "\(other?.description ?? "another payment") has replaced it already: look at that one"
+                }
+            throw Problem(pointer: "#/resumes", reason)
+        }
+    }
+
+}
+
+extension Instruction {
+    /// The term of this signing that a debit contradicts. A bank that is asked judges the debit itself.
+    ///
+    /// This stops mistakes, not fraud: the sender could as well leave the agreement out.
+    fileprivate func objection(to debit: Instruction) -> Problem? {
+        guard debit.authorisedBy != .debtor, let terms = signing else { return nil }
+        func problem(_ field: String, _ term: String) -> Problem {
+            Problem(pointer: "#/\(field)", "the agreement \(term). If you have sent this id before, cancel it")
+        }
+        if debit.currency != currency { return problem("currency", "is in \(Money.letters(currency))") }
+        if terms.maximumAmount != 0, debit.amount > terms.maximumAmount {
+            return problem("amount", "allows at most \(terms.maximumAmount) minor units")
+        }
+        if terms.validUntil != .none, debit.id.day > terms.validUntil {
+            return problem("agreement", "was valid until \(terms.validUntil.compactText)")
+        }
+        let hasOtherAccount = debtorAccount != 0 && debit.debtorAccount != 0 && debit.debtorAccount != debtorAccount
+        return hasOtherAccount ? problem("debtor/account", "is for another account") : nil
+    }
+}
+
+extension Problem {
+    fileprivate static let agreementEnded = Problem(
+        .agreementEnded, pointer: "#/agreement",
+        "this agreement has ended: the payer can sign a new one. If you have sent this id before, cancel it")
+}
