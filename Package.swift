@@ -192,8 +192,9 @@ let tests: [Target] = [
         "GatewayStoreTests", imports: "ClearingModel", "ClientCore", "Digests", "GatewayStore", "SQL", "TestKit", "Wire"
     ),
     test(
-        "GatewayTests", imports: "ClearingModel", "Gateway", "GatewayModel", "HTTP", "TLS", "Logging", "NIOCore",
-        "NIOPosix"),
+        "GatewayTests", imports: "Audit", "ClearingModel", "Digests", "EngineTestKit", "Gateway", "GatewayModel",
+        "GatewayStore", "HTTP", "SQL", "SuanpanClient", "TLS", "TestKit", "ToolTestKit", "Wire", "Logging", "NIOCore",
+        "NIOHTTP1", "NIOPosix"),
     test("GrowthTests", imports: "ClearingModel", "Growth", "Wire"),
     test("HTTPTests", imports: "ClearingModel", "HTTP", "TLS", "NIOCore", "NIOHTTP1", "NIOPosix"),
     test("ISO20022Tests", imports: "ClearingModel", "ISO20022"),

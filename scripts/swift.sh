@@ -65,7 +65,7 @@ install_quick_compiler() {
 prepare() {
     case $1 in
         Codes) scripts/prerequisites.sh zbarimg:zbar-tools ;;
-        ISO20022 | Settlement) scripts/prerequisites.sh xmllint:libxml2-utils ;;
+        Gateway | ISO20022 | Settlement) scripts/prerequisites.sh xmllint:libxml2-utils ;;
         Oversight) scripts/duckdb.sh ;;
         Simulation)
             build --product simulator

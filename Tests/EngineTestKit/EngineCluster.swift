@@ -82,7 +82,7 @@ package final class EngineCluster {
     package let firstMap: ClusterMap
     package private(set) var machines: [Machine]
     package private(set) var now = MonotonicTime(1_000_000_000)
-    /// 2026-11-23 12:00 in Beijing.
+    /// By default, it starts on 2026-11-23 at 12:00 in Beijing.
     package private(set) var wall = WallTime(milliseconds: 1_795_406_400_000)
     /// By how many seconds all wall clocks are ahead of the true time.
     package var secondsAhead: Int64 = 0
@@ -102,7 +102,7 @@ package final class EngineCluster {
 
     /// - Parameter isFounded: otherwise all nodes wait on empty disks.
     package init(
-        _ topology: ClusterTopology, seed: UInt64 = 1, isFounded: Bool = true,
+        _ topology: ClusterTopology, seed: UInt64 = 1, isFounded: Bool = true, wall: WallTime? = nil,
         configure: @escaping (inout EngineConfiguration) -> Void = { _ in },
         watch: @escaping (Event, MonotonicTime) -> Void = { _, _ in }
     ) {
@@ -112,6 +112,7 @@ package final class EngineCluster {
         self.configure = configure
         self.watch = watch
         machines = topology.nodes.map { Machine(ReplicaID(node: $0.id, incarnation: Incarnation(1))) }
+        if let wall { self.wall = wall }
         for machine in machines {
             machine.startsAsNewcomer = !isFounded
             start(machine.node)
@@ -197,9 +198,11 @@ package final class EngineCluster {
     private static let dayMicros: UInt64 = 86_400_000_000
 
     /// Days pass while all machines sleep.
-    package func jump(days: Int) {
-        wall = WallTime(wall.rawValue + UInt64(days) * Self.dayMicros)
-        now = now + .seconds(UInt64(days) * 86_400)
+    package func jump(days: Int) { jump(seconds: days * 86_400) }
+
+    package func jump(seconds: Int) {
+        wall = WallTime(wall.rawValue + UInt64(seconds) * 1_000_000)
+        now = now + .seconds(UInt64(seconds))
     }
 
     private func wall(of machine: Machine) -> WallTime {
@@ -389,14 +392,28 @@ package final class EngineCluster {
 
     /// - Parameter hello: what the client says first; by default what every client does.
     package func connect(_ client: TestClient, to node: NodeID, hello: Hello? = nil) {
-        // A test that plays a node takes the place of that node's link. Only a connection of the larger id does so.
-        let dialled = client.authority.node.flatMap { $0 < node ? $0 : nil }
-        guard let id = machine(node).opened(client.authority, dialled: dialled, now: now) else { return }
-        machine(node).clients[id] = client
-        client.connection = (node, id)
+        guard open(client, to: node) else { return }
         var writer = WireWriter()
         (hello ?? Hello(cluster: topology.cluster, side: .client, name: "test")).encode(request: 0, into: &writer)
         send(writer.bytes, from: client)
+    }
+
+    /// Connects a client that says hello by itself. Returns whether the node runs.
+    @discardableResult
+    package func open(_ client: TestClient, to node: NodeID) -> Bool {
+        // A test that plays a node takes the place of that node's link. Only a connection of the larger id does so.
+        let dialled = client.authority.node.flatMap { $0 < node ? $0 : nil }
+        guard let id = machine(node).opened(client.authority, dialled: dialled, now: now) else { return false }
+        machine(node).clients[id] = client
+        client.connection = (node, id)
+        return true
+    }
+
+    package func close(_ client: TestClient) {
+        guard let (node, id) = client.connection else { return }
+        client.connection = nil
+        machine(node).clients[id] = nil
+        machine(node).closed(id, now: now)
     }
 
     package func send(_ bytes: [UInt8], from client: TestClient) {

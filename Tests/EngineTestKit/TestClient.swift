@@ -9,6 +9,8 @@ package final class TestClient {
     package private(set) var decisions: [UInt64: [Decision]] = [:]
     package private(set) var refusals: [UInt64: Refusal] = [:]
     package var frames: [(FrameHeader, [UInt8])] = []
+    /// Unless it is `nil`, this collects the bytes that come back, for a test that passes them on.
+    package var unread: [UInt8]?
     private var decoder = FrameDecoder()
 
     package init(_ roles: [CertificateHolder]) { authority = Authority(roles: roles) }
@@ -22,6 +24,7 @@ package final class TestClient {
     }
 
     package func received(_ bytes: [UInt8]) {
+        unread? += bytes
         bytes.withUnsafeBytes { raw in
             _ = decoder.feed(raw) { header, body in
                 frames.append((header, Array(body)))

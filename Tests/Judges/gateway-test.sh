@@ -5,8 +5,8 @@ cd "$(dirname "$0")/../.."
 say() { printf '\n%(%T)T  %s\n' -1 "$*"; }
 
 say "The gateway's tests once more, with PostgreSQL as its store."
-scripts/with-postgres.sh scripts/swift.sh test GatewayStore,Cluster \
-    --filter 'GatewayStoreTests\.|/Gateway(Payment|Event|Reference)Tests\.swift'
+scripts/with-postgres.sh scripts/swift.sh test Gateway,GatewayStore,Cluster \
+    --filter 'Gateway(Store)?Tests\.|/Gateway(Payment|Event|Reference)Tests\.swift'
 export SUANPAN_BINARY=$PWD/.build/release/suanpan
 for judge in gateway-schemathesis.sh gateway-examples.sh gateway-clients.sh gateway-browser.py; do
     say "Tests/Judges/$judge"
