@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
-"""Plants the bugs of Tests/Mutations in a copy of the sources, and checks that the simulator finds each of them.
+"""Plants the bugs of Tests/Mutations in a copy of the sources, and checks that the simulator or a test finds each.
 
   check            checks the files without a build: each old text must match exactly once
-  run [NAME...]    builds the copy, and runs worlds until each mutation has died
-  rates [NAME...]  runs all 100 worlds of each mutation, and says how many of them kill it
+  run [NAME...]    builds the copy, and runs worlds or tests until each mutation has died
+  rates [NAME...]  runs all 100 worlds of each mutation, and says how many kill it; a test runs 5 times
 
 The copy also has the invented cluster version of Tests/NextVersion.
 
@@ -29,6 +29,7 @@ import tomllib
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 COPY = ROOT / ".build/mutations"
 SIMULATOR = COPY / ".build/release/simulator"
+TEST_PROGRAM = COPY / ".build/check/debug/suanpanPackageTests.xctest"
 NEXT_VERSION = ROOT / "Tests/NextVersion"
 # What SwiftPM needs to load the package, what the program embeds, and what builds it.
 COPIED = ["Package.swift", "Sources", "Tests", "VERSION", "cluster", "docs", "scripts"]
@@ -38,6 +39,7 @@ PLANS = {
     "script": "Sources/Verification/Simulation/Plan/WorldScript.swift",
 }
 WORLDS = range(1, 101)
+TEST_RUNS = 5
 SWITCH_PATH = "Sources/Core/ClearingModel/Mutation.swift"
 SWITCH = """private import Glibc
 
@@ -52,9 +54,13 @@ public enum Mutation: String, Sendable {
 @dataclasses.dataclass
 class Mutation:
     name: str
-    worlds: str  # The simulator's option, as in "--profile days".
-    invariants: list
     edits: list
+    # Either the simulator finds it,
+    worlds: str = ""  # The simulator's option, as in "--profile days".
+    invariants: list = ()
+    # or a test does.
+    target: str = ""
+    tests: str = ""  # A pattern for the ids of tests, as scripts/run-tests.py takes it.
 
 
 @dataclasses.dataclass
@@ -99,20 +105,38 @@ def next_version():
     return changed
 
 
-def read_mutation(file):
-    require(re.fullmatch(r"[a-z][A-Za-z0-9]*\.toml", file.name), "name the file like forgetVote.toml")
-    table = tomllib.loads(file.read_text("utf-8"))
+def read_worlds(table):
     plan = "script" if "script" in table else "profile"
     require(table.keys() == {plan, "invariants", "edit"}, "the keys are profile or script, invariants and edit")
     plans = next_version().get(PLANS[plan]) or (ROOT / PLANS[plan]).read_text("utf-8")
     known = re.findall(r"^    case (\w+)$", plans, re.MULTILINE)
     require(table[plan] in known, f"the {plan} is none of {', '.join(known)}")
-    for key in ["invariants", "edit"]:
-        require(isinstance(table[key], list) and table[key], f"{key} is a list that is not empty")
+    require(isinstance(table["invariants"], list) and table["invariants"], "invariants is a list that is not empty")
+    return {"worlds": f"--{plan} {table[plan]}", "invariants": table["invariants"]}
+
+
+def read_tests(table):
+    require(table.keys() == {"target", "filter", "edit"}, "the keys are target, filter and edit")
+    target = table["target"]
+    require((ROOT / f"Tests/{target}Tests").is_dir(), f"there is no Tests/{target}Tests")
+    require(target not in ("Cluster", "Simulation"), "name a target whose tests run no other program of Suanpan")
+    require(isinstance(table["filter"], str) and table["filter"], "filter is a string that is not empty")
+    try:
+        re.compile(table["filter"])
+    except re.error as error:
+        raise ValueError(f"the filter is no regular expression: {error}") from None
+    return {"target": target, "tests": rf"^(?=Suanpan{target}Tests\.).*(?:{table['filter']})"}
+
+
+def read_mutation(file):
+    require(re.fullmatch(r"[a-z][A-Za-z0-9]*\.toml", file.name), "name the file like forgetVote.toml")
+    table = tomllib.loads(file.read_text("utf-8"))
+    finder = read_tests(table) if "target" in table else read_worlds(table)
+    require(isinstance(table["edit"], list) and table["edit"], "edit is a list that is not empty")
     edits = [read_edit(edit, next_version()) for edit in table["edit"]]
     switches = {name for edit in edits for name in re.findall(r"Mutation\.active [=!]= \.(\w+)", edit.new)}
     require(switches == {file.stem}, f"the new text needs the switch 'Mutation.active == .{file.stem}', and no other")
-    return Mutation(file.stem, f"--{plan} {table[plan]}", table["invariants"], edits)
+    return Mutation(file.stem, edits, **finder)
 
 
 def read_all():
@@ -169,6 +193,30 @@ def build(mutations, product="simulator"):
         sys.exit(f"The mutated sources in {COPY} do not build.")
 
 
+def build_tests(mutations, chosen):
+    """Builds the test targets of the chosen mutations in debug mode. Their tests must pass without a mutation."""
+    write_copy(mutations)
+    targets = ",".join(sorted({one.target for one in chosen}))
+    tests = "|".join(sorted({one.tests for one in chosen}))
+    command = [COPY / "scripts/swift.sh", "--debug", "test", targets, "--filter", tests]
+    environment = {key: value for key, value in os.environ.items() if key != "SUANPAN_MUTATION"}
+    if subprocess.run(command, env=environment, stdout=sys.stderr).returncode != 0:
+        sys.exit(f"The tests in {COPY} do not build, or fail without a mutation too: mend that first.")
+
+
+def test_failure(mutation):
+    """The first issue of the mutation's tests while it is active. None if they pass."""
+    environment = os.environ | {"SWIFT_BACKTRACE": "enable=no", "SUANPAN_MUTATION": mutation.name}
+    command = [COPY / "scripts/run-tests.py", TEST_PROGRAM, "--jobs", "1", "--filter", mutation.tests]
+    result = subprocess.run(command, cwd=COPY, env=environment, capture_output=True, text=True, errors="replace")
+    if result.returncode == 0:
+        return None
+    failed = re.search(r"^FAILED: (.*)", result.stdout, re.MULTILINE)
+    if not failed:
+        sys.exit(f"The tests of {mutation.name} did not run:\n{result.stderr}")
+    return (re.search(r"recorded an issue.*? at (\S+\.swift:\d+)", result.stdout) or failed)[1]
+
+
 @functools.cache
 def violation(worlds, seed, name=None):
     """The invariant that a world violates with this mutation, or without any. None if it violates none."""
@@ -195,6 +243,9 @@ def violations(mutation):
 
 def first_kill(mutation):
     """Returns whether the mutation has died, and a description."""
+    if mutation.target:
+        failure = test_failure(mutation)
+        return bool(failure), failure or f"SURVIVES its tests in Tests/{mutation.target}Tests"
     others = set()
     for seed, invariant in violations(mutation):
         if invariant in mutation.invariants:
@@ -205,6 +256,9 @@ def first_kill(mutation):
 
 def kill_rate(mutation):
     """Like first_kill, for all worlds."""
+    if mutation.target:
+        kills = sum(bool(test_failure(mutation)) for _ in range(TEST_RUNS))
+        return kills > 0, f"dies in {kills} of {TEST_RUNS} runs of its tests"
     counts = collections.Counter(invariant for _, invariant in violations(mutation))
     kills = sum(counts[invariant] for invariant in mutation.invariants)
     return kills > 0, f"dies in {kills} of {len(WORLDS)} worlds of {mutation.worlds}: {dict(counts)}"
@@ -246,8 +300,11 @@ def main():
     if arguments.command == "next":
         build(mutations, "suanpan")
         return print(SIMULATOR.with_name("suanpan"))
-    build(mutations)
     chosen = [one for one in mutations if not arguments.names or one.name in arguments.names]
+    if any(one.worlds for one in chosen):
+        build(mutations)
+    if tested := [one for one in chosen if one.target]:
+        build_tests(mutations, tested)
     test_all(chosen, first_kill if arguments.command == "run" else kill_rate, arguments.workers)
 
 
