@@ -1,4 +1,5 @@
 import Foundation
+import SuanpanToolTestKit
 import Testing
 
 /// Banks that speak ISO 20022, with curl. xmllint reads the replies, and Tests/Judges/conformance.sh validates them.

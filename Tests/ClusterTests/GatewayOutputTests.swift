@@ -1,5 +1,6 @@
 import Foundation
 import SuanpanText
+import SuanpanToolTestKit
 import Testing
 
 /// Every credit can be posted from each output of the gateway.

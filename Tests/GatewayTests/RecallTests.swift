@@ -2,22 +2,24 @@ import Foundation
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanDigests
+import SuanpanToolTestKit
 import Testing
 
 /// A payer's bank asks for its money back, and the payee's bank refunds or refuses.
-struct GatewayRecallTests {
+@MainActor
+struct RecallTests {
     @Test func onlyThePayerRecallsAndABlockedAccountReturnsWhatItGot() throws {
-        let cluster = try LocalCluster.up(nodes: 1, shards: 2, gateways: 2, "--replicas", "1")
-        defer { cluster.end() }
-        let (payer, payee) = try (cluster.gateway(as: 3001), cluster.gateway(as: 3002, number: 2))
-        let stranger = try cluster.addToGateway(18)
+        let network = try TestNetwork()
+        defer { network.end() }
+        let (payer, payee) = try (network.gateway(as: 3001), network.gateway(as: 3002, number: 2))
+        let stranger = try network.gateway(as: 18)
         let (theft, recall) = (payer.id("theft"), payer.id("case-1"))
         let order = """
             {"amount": "800", "currency": "CNY", "debtor": {"account": "11"},
              "creditor": {"participant": 3002, "account": "66"}}
             """
         #expect(try payer.put("/v1/payments/\(theft)", order).result == "accepted")
-        try cluster.mustRun(["oversight", "block", "add", "3002", "--account", "66"])
+        try network.block("66", at: 3002)
 
         #expect(try stranger.recall(theft, 800, as: stranger.id("1")).result == "forbidden")
         #expect(try payee.recall(theft, 800, as: payee.id("1")).result == "forbidden")
@@ -26,7 +28,7 @@ struct GatewayRecallTests {
         #expect(try payer.recall(theft, 800, as: recall, to: 18).result == "invalid")
         #expect(try payer.recall(theft, 800, as: theft).result == "idConflict")
         #expect(try payer.recall(theft, 800, as: recall).result == "noted")
-        #expect(try cluster.gateway(as: 3001, number: 2).recall(theft, 800, as: recall, to: 3002).result == "noted")
+        #expect(try network.gateway(as: 3001, number: 2).recall(theft, 800, as: recall, to: 3002).result == "noted")
         #expect(try payer.recall(theft, 700, as: recall).result == "idConflict")
         let notice = try payee.notice("recall").fields
         #expect(notice["id"] as? String == recall && notice["from"] as? Int == 3001 && notice["unverified"] == nil)
@@ -49,16 +51,16 @@ struct GatewayRecallTests {
         // The gateways stand in for both banks, and have answered nothing.
         #expect(try payer.eventTypes() == ["debit", "credit", "recallRefusal"] && stranger.eventTypes() == [])
         #expect(try payee.eventTypes().count { $0 == "recall" } == 1)
-        try cluster.mustRun(["window", "cut-off"])
+        try network.perform(.cutOff(WindowID(2)))
         try eventually("the statement") { try payee.get("/v1/statements/3002/1/csv").status == 200 }
         #expect(try !payee.get("/v1/statements/3002/1/csv").body.contains("case-1"))
-        try cluster.expectValidAudit()
+        try network.expectValidAudit()
     }
 
     @Test func aStrangerNeitherFloodsABankNorClosesItsCase() async throws {
-        let cluster = try LocalCluster.up(nodes: 3, shards: 1, gateways: 1)
-        defer { cluster.end() }
-        let (payer, stranger) = try (cluster.gateway(as: 3001), cluster.addToGateway(18))
+        let network = try TestNetwork(shards: 1)
+        defer { network.end() }
+        let (payer, stranger) = try (network.gateway(as: 3001), network.gateway(as: 18))
         #expect(try payer.transfer("1", 9, to: 3002).result == "accepted")
         #expect(try payer.transfer("2", 9, to: 18).result == "accepted")
         #expect(try payer.recall(payer.id("1"), 9, as: payer.id("case")).result == "noted")
@@ -71,7 +73,7 @@ struct GatewayRecallTests {
             """
         let digest = Digest(of: Array(message.utf8))
         #expect(try stranger.put("/v1/messages/\(stranger.id("1"))/\(digest)", message).status == 200)
-        let client = try await cluster.connect(as: 18)
+        let client = try network.connect(as: [ParticipantID(18)])
         defer { client.close() }
         let refusal = Notice(.recallRefusal, to: ParticipantID(3001), about: TransactionID(payer.id("2")))
         // Only the last one names a message.
@@ -87,11 +89,11 @@ struct GatewayRecallTests {
     }
 
     @Test func aNoticeWhoseMessageIsMissingIsAnEventWithinAQuota() async throws {
-        let cluster = try LocalCluster.up(nodes: 3, shards: 1, gateways: 1)
-        defer { cluster.end() }
-        let (payer, payee) = try (cluster.addToGateway(18), cluster.gateway(as: 3002))
+        let network = try TestNetwork(shards: 1)
+        defer { network.end() }
+        let (payer, payee) = try (network.gateway(as: 18), network.gateway(as: 3002))
         #expect(try payer.transfer("1", 9, to: 3002).result == "accepted")
-        let client = try await cluster.connect(as: 18)
+        let client = try network.connect(as: [ParticipantID(18)])
         defer { client.close() }
         func record(_ notice: Notice, _ number: Int) throws -> Instruction {
             let id = try #require(TransactionID(payer.id("\(number)")))
@@ -120,10 +122,10 @@ struct GatewayRecallTests {
     }
 
     @Test func aBankRecallsAndRefusesInISO20022() throws {
-        let cluster = try LocalCluster.up(nodes: 1, shards: 2, gateways: 1, "--replicas", "1")
-        defer { cluster.end() }
+        let network = try TestNetwork()
+        defer { network.end() }
         let (payer, payee) = try (
-            XMLBank(caller: cluster.gateway(as: 3001)), XMLBank(caller: cluster.gateway(as: 3002))
+            XMLBank(caller: network.gateway(as: 3001)), XMLBank(caller: network.gateway(as: 3002))
         )
         let uetr = "<OrgnlUETR>\(XMLBank.uetr(1))</OrgnlUETR>"
         #expect(try payer.send(payer.pacs008(payer.transfer("T", uetr: 1, "8", to: 3002))) == "200 ACSP")
@@ -131,24 +133,23 @@ struct GatewayRecallTests {
         #expect(try payer.send(payer.camt056(uetr)) == "200 RCVD" && payer.send(payer.camt056(uetr)) == "200 RCVD")
         let request = try payee.caller.notice("recall").document
         try payee.validate(request)
-        #expect(try payee.read(request, "OrgnlUETR") == XMLBank.uetr(1) && payee.read(request, "Rsn/Cd") == "DUPL")
+        #expect(payee.read(request, "OrgnlUETR") == XMLBank.uetr(1) && payee.read(request, "Rsn/Cd") == "DUPL")
 
-        let name = try payee.read(request, "Case/Id")
+        let name = payee.read(request, "Case/Id")
         #expect(try payer.send(payer.camt029(name)) == "422 AG09")
         #expect(try payee.send(payee.camt029(name).replacing("RJCR", with: "CNCL")) == "422 CH16")
         #expect(try payee.send(payee.camt029(name)) == "200 RCVD")
         let refusal = try payer.caller.notice("recallRefusal").document
         try payer.validate(refusal)
-        #expect(try payer.read(refusal, "RslvdCase/Id") == "CASE-1" && payer.read(refusal, "Rsn/Cd") == "NOAS")
+        #expect(payer.read(refusal, "RslvdCase/Id") == "CASE-1" && payer.read(refusal, "Rsn/Cd") == "NOAS")
         #expect(try payee.send(payee.pacs004("<RtrId>1</RtrId>" + uetr, "8")) == "200 ACSP", "a refusal binds nobody")
         #expect(try payee.caller.eventTypes().count { $0 == "recall" } == 1)
     }
 
     @Test func aPaymentOfAForgottenDayIsRecalledAndRefundedOnce() throws {
-        let cluster = try LocalCluster.up(
-            nodes: 1, shards: 1, gateways: 1, "--replicas", "1", "--retained-days", "1", "--allow-faults")
-        defer { cluster.end() }
-        let (payer, payee) = try (cluster.gateway(as: 3001), cluster.gateway(as: 3002))
+        let network = try TestNetwork(shards: 1, retainedDays: 1)
+        defer { network.end() }
+        let (payer, payee) = try (network.gateway(as: 3001), network.gateway(as: 3002))
         let (old, early) = (payer.id("old"), payer.id("early"))
         func refund(as id: String) throws -> String? {
             let order = #"{"original": "\#(old)", "originalAmount": "9", "amount": "1", "currency": "CNY"}"#
@@ -157,14 +158,12 @@ struct GatewayRecallTests {
         #expect(try payer.transfer("old", 9, to: 3002).result == "accepted" && refund(as: payee.id("a")) == "accepted")
         #expect(try payer.recall(old, 1, as: early).result == "noted")
         _ = try payee.notice("recall")
-        try cluster.mustRun(["window", "cut-off"])
-        try cluster.mustRun(["settle"])
-        var day = Payment(sequence: 1).id.day
-        try cluster.closeYesterday()
+        try network.perform(.cutOff(WindowID(2)))
+        try network.perform(.settled(WindowID(1), digest: 1))
+        var day = network.firstDay
         for _ in 1...3 {
             day = day.next
-            try cluster.mustRun(["cluster", "clock", "1", "--ahead", "24h"])
-            try cluster.restart(.node(1))
+            try network.advance(minutes: 24 * 60)
             try eventually("the next day") { try payer.get("/v1/caller").json["day"] as? String == day.compactText }
         }
         try eventually("the first day's end") { try payer.get("/v1/payments/\(old)").status == 410 }
@@ -179,11 +178,6 @@ struct GatewayRecallTests {
             try bank.send(bank.camt056("<OrgnlTxId>old</OrgnlTxId>").replacing(bank.date, with: date)) == "200 RCVD")
         #expect(try refund(as: id(3002, "a")) == "possibleDuplicate" && refund(as: id(3002, "b")) == "accepted")
     }
-}
-
-extension GatewayCaller.Reply {
-    /// The outcome, or the code of the problem.
-    fileprivate var result: String? { (json["outcome"] ?? json["code"]) as? String }
 }
 
 extension GatewayCaller {

@@ -2,9 +2,8 @@ import Foundation
 import SuanpanClearingModel
 import Testing
 
-struct GatewayBatchTests {
-    private var today: BusinessDay { Payment(sequence: 1).id.day }
-
+@MainActor
+struct BatchTests {
     /// Each row pays CNY 1.00.
     private func file(_ date: String, _ references: [String], to creditor: String = "3002") -> String {
         "date,reference,creditor,account,name,amountDecimal\n"
@@ -12,7 +11,7 @@ struct GatewayBatchTests {
     }
 
     private func upload(_ bank: GatewayCaller, _ file: String, _ query: String = "") throws -> GatewayCaller.Reply {
-        try bank.post("/v1/batches?wait=60&\(query)", file, type: "text/csv")
+        try bank.post("/v1/batches?wait=60&\(query)", file)
     }
 
     /// How many rows the bank has paid.
@@ -26,17 +25,18 @@ struct GatewayBatchTests {
     }
 
     @Test func noRowIsPaidTwiceWhateverTheClerkUploads() throws {
-        let cluster = try LocalCluster.up(shards: 2, gateways: 2)
-        defer { cluster.end() }
-        let (bank, other) = (try cluster.gateway(as: 3001), try cluster.gateway(as: 3001, number: 2))
+        let network = try TestNetwork()
+        defer { network.end() }
+        let (bank, other) = (try network.gateway(as: 3001), try network.gateway(as: 3001, number: 2))
+        let today = network.firstDay
         let (day, next) = (today.compactText, today.next.compactText)
         let references = (1...1_100).map { "wage-\($0)" }
         let wages = file(day, references)
 
         // Another's batch, a misspelt preview, a wrong row, a date that is not open, and a preview send nothing.
-        let stranger = try cluster.gateway(as: 3002)
+        let stranger = try network.gateway(as: 3002)
         #expect(try upload(stranger, wages, "participant=3001").status == 403)
-        #expect(try stranger.post("/v1/statements/3001/1/reconciliation", "id", type: "text/csv").status == 403)
+        #expect(try stranger.post("/v1/statements/3001/1/reconciliation", "id").status == 403)
         #expect(try upload(bank, wages, "preveiw=true").status == 400)
         let wrong = try upload(
             bank, file(day, ["a"]) + "\(day),b,NOBKCNBJ,1,A,1.00\n\(today.next.next.compactText),c,2,1,A,1\n")
@@ -57,7 +57,7 @@ struct GatewayBatchTests {
         #expect(try paid(bank) == 1_100)
 
         // Another date needs a confirmation of each row, and only once.
-        try cluster.mustRun(["window", "calendar", "open-next"])
+        try network.advance(minutes: 11 * 60)
         let again = file(next, ["new", "wage-1", "wage-2"])
         try eventually("the next day") { try upload(other, again).status == 409 }
         #expect(lines(try upload(other, again, "confirm=1")) == [3, 4])
@@ -73,17 +73,10 @@ struct GatewayBatchTests {
 
         // Two gateways get the same rows with different dates at once.
         let rush = (1...500).map { "rush-\($0)" }
-        let uploads = try [(bank, day), (other, next)].map { caller, date in
-            let path = "\(cluster.root)/\(date).csv"
-            try file(date, rush).write(toFile: path, atomically: true, encoding: .utf8)
-            let settings = "\(cluster.directory)/certificates/participant-3001.curl"
-            return try cluster.launch(
-                [
-                    "curl", "-sSK", settings, "--noproxy", "*", "--data-binary", "@\(path)",
-                    "\(caller.address)/v1/batches",
-                ])
+        let uploads = [(bank, day), (other, next)].map { caller, date in
+            caller.start(.POST, "/v1/batches?wait=60", file(date, rush))
         }
-        let refused = try uploads.count { try $0.wait(seconds: 90).out.contains("nothing was sent") }
+        let refused = try uploads.count { try $0.reply().body.contains("nothing was sent") }
         #expect(refused > 0)
         #expect(try paid(bank) == 1_103 + (2 - refused) * 500)
     }
