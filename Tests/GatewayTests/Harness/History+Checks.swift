@@ -43,6 +43,12 @@ extension History {
         try read(json: reply, about: #require(shown, "\(order): \(reply)"))
     }
 
+    func read(bulk reply: Reply, about sent: [Order], _ read: (Reply, Order) throws -> Void) throws {
+        if [429, 503].contains(reply.status) { return }
+        try #require(reply.itemIDs == sent.map(\.id), "\(reply)")
+        for (item, order) in try zip(reply.items(), sent) { try read(item, order) }
+    }
+
     func requireRefusal(_ reply: Reply) throws {
         try #require([403, 404, 503].contains(reply.status), "the stranger got \(reply)")
     }

@@ -219,9 +219,12 @@ final class History {
         orders += sent.filter { !orders.contains($0) }
         touched += sent
         let caller = try network.gateway(as: sent[0].payer, number: gateway)
-        for part in sent[0].format == .json ? sent.map({ [$0] }) : [sent] {
-            open.append((start(part, by: caller), { try self.read($0, about: part) }))
+        if sent[0].format == .json, sent.count > 1 || random.below(4) == 0 {
+            let body = Bulk.payments(sent.map { ($0.id, $0.json) })
+            let request = caller.start(.POST, "/v1/payments?wait=\(wait(for: sent))", body)
+            return open.append((request, { try self.read(bulk: $0, about: sent, self.read(json:about:)) }))
         }
+        open.append((start(sent, by: caller), { try self.read($0, about: sent) }))
     }
 
     /// The bank may respond only in a later round.
@@ -249,6 +252,10 @@ final class History {
         touched += requests
         let bank = try network.gateway(as: Self.bank, number: pick([1, 2]))
         let body = #"{"approved": \#(approves)}"#
+        if !requests.isEmpty, pick([true, false]) {
+            let request = bank.start(.POST, "/v1/authorisations", Bulk.responses(requests.map { ($0.id, body) }))
+            return open.append((request, { try self.read(bulk: $0, about: requests, self.read(response:about:)) }))
+        }
         for order in requests {
             let request = bank.start(.PUT, "/v1/payments/\(order.id)/authorisation", body)
             open.append((request, { try self.read(response: $0, about: order) }))
@@ -269,6 +276,18 @@ final class History {
             stranger.start(.PUT, "/v1/payments/\(asked.id)/cancellation"),
         ]
         for request in requests { open.append((request, requireRefusal)) }
+
+        // The first item of each bulk request is the stranger's own business.
+        let (own, hidden) = (stranger.id("own-\(forged.number)"), newOrder(.json))
+        forgeries.append(hidden)
+        let ownOrder = GatewayCaller.order(1, to: 4100, #""authorisedBy": "debtor","#)
+        for (path, body) in [
+            ("payments", Bulk.payments([(own, ownOrder), (hidden.id, hidden.json), (known.id, known.json)])),
+            ("authorisations", Bulk.responses([(own, decline), (asked.id, decline)])),
+        ] {
+            let request = stranger.start(.POST, "/v1/\(path)?wait=0", body)
+            open.append((request, { if $0.status != 503 { try $0.items().dropFirst().forEach(self.requireRefusal) } }))
+        }
     }
 
     /// Waits for the open requests. A caller that has hung up learns nothing.

@@ -1,0 +1,113 @@
+import SuanpanClearingModel
+import SuanpanGatewayModel
+import SuanpanTestKit
+import SuanpanToolTestKit
+import Testing
+
+/// What the gateway must not send although the ledger would pay it, and what it must not refuse.
+@MainActor
+struct ObjectionTests {
+    @Test(arguments: ["nobody", "creditor"])
+    func aDebitWithoutItsBankKeepsToTheAgreement(side: String) throws {
+        let network = try TestNetwork(minute: 23 * 60 + 30)
+        defer { network.end() }
+        let (sender, bank) = try (network.gateway(as: 3), network.gateway(as: 20, number: 2))
+        let day = network.firstDay
+        func order(_ amount: Int, by side: String) -> String {
+            GatewayCaller.order(amount, to: 21, #""agreement": "78", "authorisedBy": "\#(side)","#)
+        }
+        func debit(_ reference: String, _ order: String, on day: BusinessDay) throws -> String {
+            try sender.put("/v1/payments/20-3-\(day.compactText)-\(reference)?wait=0", order).summary
+        }
+        let (allowed, excessive) = (order(1_000, by: side), order(1_001, by: side))
+        let passed = side == "nobody" ? "200 accepted" : "202 reserved"
+        #expect(try debit("early", excessive, on: day) == passed, "the gateway knows no terms yet")
+
+        let signing = """
+            {"currency": "CNY", "maximumAmount": "1000", "validUntil": "\(day.compactText)",
+             "debtor": {"account": "11"}, "creditor": {"participant": 21}}
+            """
+        let id = "20-3-\(day.compactText)-sign"
+        #expect(try sender.put("/v1/agreements/\(id)?wait=0", signing).result == "reserved")
+        #expect(
+            try bank.put("/v1/payments/\(id)/authorisation", #"{"approved": true, "agreement": "78"}"#).status == 200)
+
+        for (order, day) in [
+            (excessive, day), (allowed.replacing("CNY", with: "EUR"), day), (allowed, day.next),
+            (allowed.replacing(#""11""#, with: #""12""#), day),
+        ] {
+            #expect(try debit("1", order, on: day).hasPrefix("422"), "\(order) on \(day)")
+        }
+        #expect(try debit("1", allowed, on: day) == passed, "a refusal uses up no id")
+        #expect(try debit("early", excessive, on: day) == passed, "an id keeps its outcome")
+        #expect(try debit("2", order(1_001, by: "debtor"), on: day) == "202 reserved", "the bank decides")
+        #expect(try network.debits(of: 20) == (side == "nobody" ? 2_001 : 0))
+    }
+
+    @Test(arguments: ["CdtrAgt", "DbtrAgt"])
+    func aSponsorPassesNoBlockAtItsIndirectParticipant(role: String) throws {
+        let network = try TestNetwork()
+        defer { network.end() }
+        let (bank, payee) = try (XMLBank(caller: network.gateway(as: 3001)), network.gateway(as: 20))
+        let sponsor = role == "CdtrAgt" ? 20 : 3001
+        let small = sponsored(1, by: UInt32(sponsor))
+        try network.change([.participant(small), .profile(ParticipantProfile(participant: small.id, name: "Hill"))])
+        func agent(_ role: String, _ participant: Int) -> String {
+            "<\(role)><FinInstnId>\(XMLBank.agent(participant))</FinInstnId></\(role)>"
+        }
+        func id(_ number: Int) -> String { bank.caller.id(XMLBank.uetr(number)) }
+        func status(_ number: Int, account: String = "62220001", wait: Int = 0) throws -> String {
+            let transfer = bank.transfer("T\(number)", uetr: number, to: 20)
+                .replacing(agent(role, sponsor), with: agent(role, Int(small.id.rawValue)))
+                .replacing("<Dbtr>", with: agent("InstgAgt", 3001) + agent("InstdAgt", 20) + "<Dbtr>")
+                .replacing("</Dbtr>", with: "</Dbtr><DbtrAcct><Id><Othr><Id>62220001</Id></Othr></Id></DbtrAcct>")
+                .replacing("62220001", with: account)
+            return try bank.read(bank.caller.post("/v1/iso20022?wait=\(wait)", bank.pacs008(transfer)).body, "TxSts")
+        }
+        func outcome(_ number: Int) throws -> Outcome? {
+            let id = try #require(PaymentID(id(number))).transaction
+            return try blocking { try await network.ledger.payment(id)?.decision.outcome }
+        }
+        func approve(_ number: Int) throws -> String? {
+            try payee.put("/v1/payments/\(id(number))/authorisation", #"{"approved": true}"#).result
+        }
+        for number in 1...2 {
+            try eventually("the reservation") { try status(number) == "PDNG" && outcome(number) == .reserved }
+        }
+        #expect(try approve(1) == "accepted")
+
+        try network.block("62220001", at: small.id.rawValue)
+        #expect(try status(1, wait: 60) == "ACSP", "a decided id keeps its outcome")
+        #expect(try status(2) == "PDNG" && outcome(2) == .reserved, "so does a reserved one")
+        try eventually("an outcome") { try status(3) != "PDNG" || outcome(3) == .reserved }
+        let rejection = try #require(try outcome(3), "RJCT needs a final outcome in the ledger")
+        try #require(rejection != .reserved && rejection != .accepted)
+        #expect(try status(3, wait: 60) == "RJCT")
+        try eventually("another account's payment") { try status(4, account: "7") == "PDNG" && outcome(4) == .reserved }
+
+        try network.block("62220001", at: small.id.rawValue, .lifted)
+        #expect(try status(3, wait: 60) == "RJCT" && approve(3) != "accepted")
+        #expect(try network.debits(of: 3001) == 100)
+    }
+
+    @Test func anEmptyOptionalTextCountsAsAbsent() throws {
+        let network = try TestNetwork()
+        defer { network.end() }
+        let (payer, payee) = try (network.gateway(as: 3001), network.gateway(as: 3002))
+        let path = "/v1/payments/\(payer.id("1"))"
+        let money = #""amount": "1", "currency": "CNY""#
+        let paid = try payer.put(path, #"{\#(money), "creditor": {"participant": 3002}}"#)
+        #expect(paid.result == "accepted" && paid["digest"] != nil)
+        for fields in [
+            #""creditor": {"participant": 3002}, "text": """#, #""creditor": {"participant": 3002, "name": ""}"#,
+            #""creditor": {"participant": 3002}, "debtor": {"name": ""}"#,
+        ] {
+            #expect(try payer.put(path, "{\(money), \(fields)}").body == paid.body, "\(fields)")
+        }
+        let refunds = try [#", "text": """#, ""].map { text in
+            let order = #"{\#(money), "original": "\#(payer.id("1"))", "originalAmount": "1"\#(text)}"#
+            return try payee.put("/v1/refunds/\(payee.id("1"))", order)
+        }
+        #expect(refunds[0].result == "accepted" && refunds[0]["digest"] == refunds[1]["digest"], "\(refunds)")
+    }
+}
