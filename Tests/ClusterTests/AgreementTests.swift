@@ -47,6 +47,7 @@ extension RealProcesses {
         try agreement(sign + ["--until", "20201231"]).expect(1, "this day is over")
         let second = try #require(try agreement(sign).json["agreement"] as? String)
         let resume = ["payment", "resume", failed, "--wait", "20s", "--json", "--agreement", second]
+        try cluster.run("payment", "resume", failed, "--from", "17:42").expect(64, "missing: --agreement")
         #expect(try cluster.run(resume).json["outcome"] as? String == "agreementMissing")
         #expect(try cluster.run(resume + ["--from", "17:42"]).json["outcome"] as? String == "accepted")
         try cluster.expectValidAudit()
@@ -190,7 +191,7 @@ extension GatewayCaller {
     }
 
     /// Runs a command in a workspace that has only this participant's key, and knows no node.
-    fileprivate func runAlone(_ arguments: [String]) throws -> Outcome {
+    func runAlone(_ arguments: [String]) throws -> Outcome {
         let folder = "\(cluster.root)/\(certificate)"
         try FileManager.default.createDirectory(atPath: "\(folder)/certificates", withIntermediateDirectories: true)
         for name in ["ca.pem", "\(certificate).pem", "\(certificate).key"].map({ "certificates/\($0)" })

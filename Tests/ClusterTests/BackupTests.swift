@@ -3,9 +3,9 @@ import Testing
 
 extension RealProcesses {
     @Test func allDisksAreLostAndRestored() throws {
-        let cluster = try LocalCluster.up(nodes: 3, shards: 2, ownNetwork: true)
+        let cluster = try LocalCluster.up(nodes: 3, shards: 2, ownNetwork: true, gateways: 1)
         defer { cluster.end() }
-        let (target, payment) = ("\(cluster.root)/saved", Payment(sequence: 1, creditor: 2))
+        let (target, payment) = ("\(cluster.root)/saved", Payment(sequence: 1, creditor: 3002))
         let paid = try cluster.submit(payment)
         try #require(paid.code == 0, "\(paid)")
         try cluster.mustRun(["payment", "refund", "\(payment.id)", "--amount", "20.00"])
@@ -39,7 +39,8 @@ extension RealProcesses {
         let again = try cluster.submit(payment)
         #expect(again.json["status"] as? String == "duplicate", "\(again)")
         #expect(again.json["index"] as? Int == paid.json["index"] as? Int, "\(again)")
-        #expect(try cluster.run("payment", "refund", "\(payment.id)", "--amount", "32.01").code == 1)
+        #expect(
+            try cluster.run("payment", "refund", "\(payment.id)", "--amount", "32.01").out.contains("refundExceeded"))
         try cluster.mustRun(["payment", "refund", "\(payment.id)", "--amount", "32.00"])
         let next = try cluster.start("backup", target)
         try next.awaitWhileRunning("a current backup") { next.error.contains("is current") }

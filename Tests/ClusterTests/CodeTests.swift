@@ -22,6 +22,9 @@ extension RealProcesses {
         let back = try cluster.mustRun(["participants", "import", cluster.file("listed.csv", listed)])
         #expect(back.out.contains("0 new, 0 changed, 6 unchanged"), "\(back)")
 
+        try cluster.run("qr", "make", "--merchant", "5001").expect(78, "'suanpan gateway add 2")
+        for party in [1, 2, 3, 17, 18] { try cluster.addToGateway(party) }
+
         // A payer scans the code of a merchant.
         let drawing = "\(cluster.root)/code.svg"
         let made = try cluster.mustRun([
@@ -39,10 +42,10 @@ extension RealProcesses {
         try eventually("the acquirer has the money") { try cluster.position(of: 2) == (0, 1_999) }
         let first = try #require(paid.json["id"] as? String)
         let again = try cluster.run("qr", "pay", code, "--from", "17:9001", "--id", first, "--json")
-        #expect(again.code == 0 && again.json["status"] as? String == "duplicate", "\(again)")
+        #expect(again.code == 0 && again.out == paid.out, "\(again)")
         for account in ["17:9001", "18:DE89370400440532013000"] {
             let second = try cluster.run("qr", "pay", code, "--from", account)
-            #expect(second.code == 1 && second.error.contains("paid already, by payment \(first)"), "\(second)")
+            #expect(second.code == 1 && second.failure == .billRefused, "\(second)")
         }
         let other = try cluster.run("qr", "pay", code, "--from", "17:9001", "--amount", "0.05")
         #expect(other.code == 64 && other.error.contains("the QR code says CNY 19.99"), "\(other)")
@@ -58,7 +61,7 @@ extension RealProcesses {
         let id = try #require(tea.json["id"] as? String)
         #expect(tea.code == 0 && tea.error.contains("\(id)  submitting CNY 3.00"), "\(tea)")
         let sameTea = try cluster.run(buy + ["--amount", "3.00", "--id", id])
-        #expect(sameTea.code == 0 && sameTea.json["status"] as? String == "duplicate", "\(sameTea)")
+        #expect(sameTea.code == 0 && sameTea.out == tea.out, "\(sameTea)")
         let otherTea = try cluster.run(buy + ["--amount", "3.01", "--id", id])
         #expect(otherTea.code == 1 && otherTea.failure == .idConflict, "\(otherTea)")
         #expect(try cluster.position(of: 17) == (1_999 + 300, 0))
@@ -75,32 +78,20 @@ extension RealProcesses {
     /// Till and wallet have workspaces of their own, each with one key.
     private func aTillScansAPayersCode(_ cluster: LocalCluster) throws {
         func party(_ id: Int) throws -> ([String]) throws -> Outcome {
-            let own = "\(cluster.root)/party-\(id)"
-            try FileManager.default.createDirectory(atPath: "\(own)-keys", withIntermediateDirectories: true)
-            for name in ["ca.pem", "participant-\(id).pem", "participant-\(id).key"] {
-                try FileManager.default.copyItem(
-                    atPath: "\(cluster.path)/certificates/\(name)", toPath: "\(own)-keys/\(name)")
-            }
-            func run(_ words: [String]) throws -> Outcome {
-                try cluster.launch([LocalCluster.binary()] + words + ["--dir", own]).wait()
-            }
-            let seed = try cluster.status().nodes[0].address
-            let connected = try run(["cluster", "connect", "--seed", seed, "--certificates", "\(own)-keys"])
-            try #require(connected.code == 0, "\(connected)")
-            return { try run(["qr"] + $0 + ["--json"]) }
+            let caller = try cluster.gateway(as: id)
+            return { try caller.runAlone(["qr"] + $0 + ["--json"]) }
         }
         let (till, wallet) = try (party(3002), party(3001))
-        let gateway = try ["--gateway", cluster.gateway(as: 3001).address]
         let before = try cluster.position(of: 3001).0
         let shown = try #require(wallet(["make", "--wallet", "3001"]).json["code"] as? String)
         #expect(try till(["read", shown]).json["wallet"] as? Int == 3001)
         for (name, status, exitCode) in [("A/1", "paid", 0), ("A/2", "closed", 1)] {
             let made = try till(
-                ["make", "--merchant", "5005", "--amount", "5.00", "--bill", name, "--payer-code", shown] + gateway)
+                ["make", "--merchant", "5005", "--amount", "5.00", "--bill", name, "--payer-code", shown])
             try #require(made.code == 0, "\(made)")
             let code = try #require(made.json["code"] as? String)
             // The second time, the wallet only repeats its payment of the first bill.
-            let paid = try wallet(["pay", shown, "--from", "3001:7"] + gateway)
+            let paid = try wallet(["pay", shown, "--from", "3001:7"])
             #expect(paid.code == 0 && paid.json["bill"] as? String == "A/1", "\(paid)")
             #expect(try wallet(["close", code]).error.contains("no certificate of participant 3002"))
             let closed = try till(["close", code])
@@ -125,7 +116,7 @@ extension RealProcesses {
         // A payment from a bank without funds fails. Then a bank at the gateway pays the bill, and nobody after it.
         let open = try code("INV-3", ["--amount", "2.50"])
         try cluster.mustRun(["participants", "set", "24", "--net-debit-cap", "0.00"])
-        let failed = try cluster.run("qr", "pay", open, "--from", "24:7")
+        let failed = try cluster.run("qr", "pay", open, "--from", "24:7", "--wallet", "1")
         #expect(failed.code == 1 && failed.out.contains("then run 'suanpan qr pay"), "\(failed)")
         let id = String(try #require(failed.error.split(separator: " ").first))
         let resumed = try cluster.run("payment", "resume", id)
@@ -145,7 +136,9 @@ extension RealProcesses {
             let late = try caller.put("/v1/payments/\(caller.id("late"))", order)
             #expect(late.status == 409 && late.json["code"] as? String == "billPaid", "\(late)")
         }
-        #expect(try cluster.run("qr", "pay", open, "--from", "24:7", "--amount", "2.50").error.contains("paid already"))
+        #expect(
+            try cluster.run("qr", "pay", open, "--from", "24:7", "--wallet", "1", "--amount", "2.50").failure
+                == .billRefused)
         #expect(try cluster.position(of: 3001).0 == 250 && cluster.position(of: 3002).0 == 0)
     }
 

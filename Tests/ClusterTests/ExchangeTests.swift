@@ -8,6 +8,7 @@ extension RealProcesses {
     @Test func theFXProviderIsKilledUnderExchangesAndRefunds() async throws {
         let cluster = try LocalCluster.up(nodes: 1, shards: 2, banksAuthorise: true, gateways: 2, "--replicas", "1")
         defer { cluster.end() }
+        try cluster.addToGateway(2, standsIn: true)
         _ = try cluster.provider()
         let wallet = try await cluster.wallet()
         defer { wallet.close() }
@@ -17,16 +18,21 @@ extension RealProcesses {
         var legs: [String] = []
         for round in 0..<5 {
             let provider = try cluster.provider()
-            let refunds = try legs.suffix(2).map { try cluster.start("payment", "refund", $0, "--amount", "20.00") }
+            let commands = legs.suffix(2).map { ["payment", "refund", $0, "--amount", "20.00"] }
+            let refunds = try commands.map { try cluster.start($0) }
             for refund in refunds {
                 try eventually("the refund is on its way") { refund.error.contains("refunding") || !refund.isRunning }
             }
             let payers = (0..<2).map { _ in Task { try await wallet.exchange() } }
             try await Task.sleep(for: .milliseconds(round * round * 2))
             kill(provider.pid, SIGKILL)
-            for child in refunds {
+            for (command, child) in zip(commands, refunds) {
                 let end = try child.wait()
-                try #require(end.code == 0, "\(end)")
+                if end.code == 0 { continue }
+                // The command has called the gateway that was killed.
+                try #require(end.code == 2 && !end.error.contains("nothing was refunded"), "\(end)")
+                let id = String(try #require(end.error.firstMatch(of: /(\S+)  refunding/)).1)
+                try eventually("the refund's retry") { try cluster.run(command + ["--id", id]).code == 0 }
             }
             for payer in payers {
                 let (outcome, leg) = try await payer.value

@@ -55,8 +55,9 @@ extension RealProcesses {
 
     @Test func theArchiveHasWhatTheClusterHasForgotten() throws {
         let cluster = try LocalCluster.up(
-            nodes: 1, shards: 1, "--replicas", "1", "--retained-days", "1", "--allow-faults")
+            nodes: 1, shards: 1, gateways: 1, "--replicas", "1", "--retained-days", "1", "--allow-faults")
         defer { cluster.end() }
+        for party in 1...2 { try cluster.addToGateway(party) }
         let (paid, failed) = (Payment(sequence: 1, creditor: 2), Payment(debtor: 18, sequence: 2, creditor: 2))
         #expect(try cluster.submit(paid).code == 0)
         try cluster.mustRun(["participants", "set", "18", "--net-debit-cap", "0.00"])
@@ -84,12 +85,12 @@ extension RealProcesses {
             #expect(again.out == answer && again.error.contains("read from the archive"), "\(again)")
         }
 
-        // The ledger would believe a wrong amount, so the archive must contradict it.
+        // The ledger would believe a wrong amount, so the gateway's inbox must contradict it.
         let refund = ["payment", "refund", "\(paid.id)"]
         #expect(try cluster.run(refund + ["--payee", "2", "--paid", "99.99"]).failure == .usage)
-        #expect(try cluster.run("payment", "refund", "\(failed.id)").failure == .notRefundable)
-        let refunded = try cluster.run(refund + ["--json"])
-        #expect(refunded.json["outcome"] as? String == "accepted", "\(refunded)")
+        #expect(try cluster.run(refund).failure == .expired)
+        let unpaid = try cluster.run("payment", "refund", "\(failed.id)", "--payee", "2", "--paid", "52.00")
+        #expect(unpaid.failure == .notRefundable, "\(unpaid)")
 
         // This exporter comes too late.
         let late = ["--archive", "\(cluster.root)/late"]

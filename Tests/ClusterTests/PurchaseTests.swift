@@ -7,8 +7,9 @@ import Testing
 /// Purchases that are resumed after a failure, and refunds.
 extension RealProcesses {
     @Test func aPurchaseIsPaidOnce() throws {
-        let cluster = try LocalCluster.up(nodes: 3, shards: 4)
+        let cluster = try LocalCluster.up(nodes: 3, shards: 4, gateways: 1)
         defer { cluster.end() }
+        try cluster.addToGateway(1)
         try cluster.giveTimeToAnswer(18...20)
         let banks = [
             try cluster.startBanks("--participants", "18,20", "--decline", "0"),
@@ -50,10 +51,82 @@ extension RealProcesses {
         try cluster.expectValidAudit()
     }
 
+    @Test func aPartyResumesAndRefundsWithItsOwnKey() throws {
+        let cluster = try LocalCluster.up(nodes: 1, shards: 1, gateways: 1, "--replicas", "1")
+        defer { cluster.end() }
+        let (bank, payee) = try (cluster.gateway(as: 3001), cluster.gateway(as: 3002))
+        try cluster.mustRun(["participants", "set", "3001", "--net-debit-cap", "0.00"])
+        let order = """
+            {"amount": "5200", "currency": "CNY", "text": "a sofa", "debtor": {"account": "41", "name": "Li Na"},
+             "creditor": {"participant": 3002, "account": "7", "name": "Wang Wei"}}
+            """
+        #expect(try bank.put("/v1/payments/\(bank.id("sofa"))", order).json["status"] as? String == "rejected")
+        let poster = try #require(
+            payee.runAlone(["qr", "make", "--merchant", "5005", "--json"]).json["code"] as? String)
+        try bank.runAlone(["qr", "pay", poster, "--from", "3001:41", "--amount", "3.00", "--id", bank.id("tea")])
+            .expect(1, "then run 'suanpan payment resume")
+        try cluster.mustRun(["participants", "set", "3001", "--net-debit-cap", "500.00"])
+
+        let resume = ["payment", "resume", bank.id("sofa"), "--json"]
+        let id = try #require(bank.runAlone(resume).json["id"] as? String)
+        try bank.runAlone(resume).expect(0, "paid before")
+        let credit = try payee.get("/v1/payments/\(id)")
+        for text in ["accepted", "a sofa", "41", "Li Na", "7", "Wang Wei"] {
+            #expect(credit.body.contains("\"\(text)\""), "\(credit)")
+        }
+        let tea = try bank.runAlone(["payment", "resume", bank.id("tea"), "--json"])
+        #expect(tea.json["merchant"] as? String == "5005" && tea.out.contains("qrMerchantPresented"), "\(tea)")
+
+        let refund = ["payment", "refund", id, "--amount", "2.00"]
+        #expect(try bank.runAlone(refund).failure == .notRefundable)
+        for _ in 1...2 { try payee.runAlone(refund + ["--id", payee.id("back")]).expect(0, "accepted") }
+        try eventually("the refund") { try cluster.position(of: 3001) == (5_500, 200) }
+
+        // As a plain payment, an exchange would pay the FX provider and nobody else.
+        let exchange = try cluster.gateway(as: 3003).id("1")
+        try cluster.mustRun(["participants", "set", "3003", "--net-debit-cap", "0.00"])
+        #expect(
+            try cluster.run("exchange", "pay", "--merchant", "5005", "--amount", "8.00", "--id", exchange).code == 1)
+        try cluster.run("payment", "resume", exchange).expect(1, "is an exchange")
+    }
+
+    @Test func aPaymentOfPayNeedsAGatewayAndKeepsItsAccount() throws {
+        let cluster = try LocalCluster.up(nodes: 1, shards: 1, gateways: 1, "--replicas", "1")
+        defer { cluster.end() }
+        let (paid, failed) = (Payment(sequence: 1, creditor: 2), Payment(sequence: 2, creditor: 2))
+        #expect(try cluster.submit(paid).code == 0)
+        for account in ["41", "42"] { try cluster.mustRun(["oversight", "block", "add", "17", "--account", account]) }
+        try cluster.run(["pay", "--account", "41"] + failed.arguments).expect(1, "blockedByAuthority")
+        let (resume, refund) = (["payment", "resume", "\(failed.id)"], ["payment", "refund", "\(paid.id)"])
+        for (command, party) in [(resume, 1), (refund, 2)] {
+            try cluster.run(command).expect(78, "'suanpan gateway add \(party)")
+            let remote = try cluster.gateway(as: party).runAlone(command)
+            #expect(remote.code != 0 && remote.error.contains("'suanpan gateway add \(party)"), "\(remote)")
+        }
+        #expect(try cluster.run("payment", "\(failed.id.note)").out.contains("not found"))
+        #expect(try cluster.position(of: 2).debits == 0)
+
+        try cluster.addToGateway(1)
+        for _ in 1...2 { try cluster.run(resume).expect(1, "blockedByAuthority") }
+        try cluster.run(resume + ["--from", "17:42"]).expect(1, "blockedByAuthority")
+        // The last payment no longer has the first one's account.
+        try cluster.run(resume).expect(64, "missing: --from")
+        try cluster.run(resume + ["--from", "17:43"]).expect(0, "accepted")
+        try cluster.addToGateway(2).runAlone(refund).expect(0, "accepted")
+
+        // A payment without the card's token must not take the failed one's place.
+        let card = Payment(debtor: 3006, sequence: 3, creditor: 2)
+        try cluster.mustRun(["participants", "set", "3006", "--net-debit-cap", "0.00"])
+        #expect(try cluster.run(["pay", "--card", "tok_visitor"] + card.arguments).code == 1)
+        try cluster.run("payment", "resume", "\(card.id)").expect(64, "missing: --from")
+        #expect(try cluster.run("payment", "\(card.id.note)").out.contains("not found"))
+    }
+
     /// A program has named the next payment, and has ended before it could send it.
     @Test func aPurchaseOutlivesItsProgram() throws {
-        let cluster = try LocalCluster.up(nodes: 1, shards: 1, "--replicas", "1")
+        let cluster = try LocalCluster.up(nodes: 1, shards: 1, gateways: 1, "--replicas", "1")
         defer { cluster.end() }
+        try cluster.addToGateway(1)
         try cluster.giveTimeToAnswer(18...19)
         let banks = [
             try cluster.startBanks("--participants", "18", "--decline", "0"),
@@ -73,8 +146,9 @@ extension RealProcesses {
 
     /// A program of the institution has written wrong notes.
     @Test func aCycleOfPaymentsEnds() throws {
-        let cluster = try LocalCluster.up(nodes: 1, shards: 1, "--replicas", "1")
+        let cluster = try LocalCluster.up(nodes: 1, shards: 1, gateways: 1, "--replicas", "1")
         defer { cluster.end() }
+        try cluster.addToGateway(1)
         let payments = [Payment(sequence: 1, creditor: 2), Payment(sequence: 2, creditor: 2)]
         // Bank 17 has another currency, so both payments fail.
         for payment in payments {
@@ -87,8 +161,9 @@ extension RealProcesses {
     }
 
     @Test func refundsNeverExceedThePayment() throws {
-        let cluster = try LocalCluster.up(nodes: 3, shards: 4)
+        let cluster = try LocalCluster.up(nodes: 3, shards: 4, gateways: 1)
         defer { cluster.end() }
+        try cluster.addToGateway(2)
         let payment = Payment(sequence: 1, creditor: 2)
         func refund(_ options: String...) throws -> Child {
             try cluster.start(["payment", "refund", "\(payment.id)", "--json"] + options)
@@ -103,7 +178,7 @@ extension RealProcesses {
         #expect(part.error.contains("\(id)  refunding CNY 20.00, 2 → 17"), "\(part)")
         // The clerk has not seen the outcome, and runs the command again.
         let again = try refund("--amount", "20.00", "--id", id).wait()
-        #expect(again.code == 0 && again.json["status"] as? String == "duplicate", "\(again)")
+        #expect(again.code == 0 && again.out == part.out, "\(again)")
         #expect(again.json["id"] as? String == id, "\(again)")
         let different = try refund("--amount", "19.99", "--id", id).wait()
         #expect(different.code == 1 && different.error.contains("'suanpan payment \(id)"), "\(different)")
@@ -115,7 +190,7 @@ extension RealProcesses {
         #expect(whole.error.contains("together may give back CNY 52.00"), "\(whole)")
         // The command does not believe a wrong amount while the cluster knows the right one.
         let wrong = try refund("--payee", "2", "--paid", "99.99").wait()
-        #expect(wrong.code == 64 && wrong.error.contains("leave out --payee and --paid"), "\(wrong)")
+        #expect(wrong.code == 64 && wrong.error.contains("--paid: the original has paid 5200"), "\(wrong)")
         // Two clerks at the same time.
         let both = try [refund("--amount", "32.00"), refund("--amount", "32.00")].map { try $0.wait().code }
         #expect(both.sorted() == [0, 1])
@@ -126,26 +201,17 @@ extension RealProcesses {
         let unknown = try cluster.run(old)
         #expect(unknown.code == 1 && unknown.error.contains("--payee and --paid"), "\(unknown)")
         #expect(unknown.failure == .expired, "\(unknown)")
-        let tooOld = try cluster.run(old + ["--payee", "2", "--paid", "52.00", "--json"])
-        #expect(tooOld.code == 1 && tooOld.json["outcome"] as? String == "notRefundable", "\(tooOld)")
-
-        // Only the payee knows a payment of last week. All its refunds must say the same amount.
-        let forgotten = TransactionID(
-            debtor: payment.id.debtor, instructing: payment.id.instructing, day: payment.id.day.before(7), sequence: 1)
-        func refundForgotten(paid: String) throws -> Outcome {
-            try cluster.run("payment", "refund", "\(forgotten)", "--amount", "1.00", "--payee", "2", "--paid", paid)
-        }
-        #expect(try refundForgotten(paid: "52.00").code == 0)
-        let other = try refundForgotten(paid: "99.99")
-        #expect(other.code == 1 && other.error.contains("each one must have the same --paid"), "\(other)")
-        // Nobody has made this payment. The payee has given away its own money, and the cluster is sound.
+        // The gateway has all events of the payee, and so it knows that nobody has made this payment.
+        let invented = try cluster.run(old + ["--payee", "2", "--paid", "52.00"])
+        #expect(invented.code == 1 && invented.failure == .notRefundable, "\(invented)")
         try cluster.expectValidAudit()
     }
 
     /// The ledger looks at the payee's money first, and then at the earlier refunds.
     @Test func aPayeeWithoutMoneyRefunds() throws {
-        let cluster = try LocalCluster.up(nodes: 1, shards: 1, "--replicas", "1")
+        let cluster = try LocalCluster.up(nodes: 1, shards: 1, gateways: 1, "--replicas", "1")
         defer { cluster.end() }
+        try cluster.addToGateway(2)
         let payment = Payment(sequence: 1, creditor: 2)
         func refund(_ amount: Int) throws -> Outcome {
             try cluster.run("payment", "refund", "\(payment.id)", "--amount", yuan(amount))
@@ -155,9 +221,7 @@ extension RealProcesses {
         #expect(try refund(2_000).code == 0)
         #expect(try refund(4_000).out.contains("if earlier refunds have left this much, deposit"))
         let tooMuch = try refund(6_000)
-        #expect(tooMuch.code == 1 && tooMuch.out.contains("insufficientFunds"), "\(tooMuch)")
-        #expect(tooMuch.out.contains("only CNY 52.00 were paid: refund less"), "\(tooMuch)")
-        #expect(!tooMuch.out.contains("suanpan"), "money would not help: \(tooMuch)")
+        #expect(tooMuch.code == 1 && tooMuch.error.contains("only CNY 52.00 were paid: refund less"), "\(tooMuch)")
 
         let purchase = Payment(debtor: 2, instructing: 2, sequence: 1, creditor: 3, amount: 3_200)
         #expect(try cluster.submit(purchase).code == 0)
@@ -170,8 +234,9 @@ extension RealProcesses {
 
     /// A node allows a regulator 16 subscriptions to a participant's payments. All of them are taken.
     @Test func aRefundScansNoShard() throws {
-        let cluster = try LocalCluster.up(nodes: 1, shards: 1, "--replicas", "1")
+        let cluster = try LocalCluster.up(nodes: 1, shards: 1, gateways: 1, "--replicas", "1")
         defer { cluster.end() }
+        try cluster.addToGateway(2)
         let payment = Payment(sequence: 1, creditor: 2)
         #expect(try cluster.submit(payment).code == 0)
         let end = try withExtendedLifetime(cluster.takeSubscriptions()) {
@@ -181,8 +246,9 @@ extension RealProcesses {
     }
 
     @Test func commandsThatReadPaymentsNeedLeaders() throws {
-        let cluster = try LocalCluster.up(nodes: 3, shards: 2)
+        let cluster = try LocalCluster.up(nodes: 3, shards: 2, gateways: 1)
         defer { cluster.end() }
+        try cluster.addToGateway(2)
         let payment = Payment(sequence: 1, creditor: 2)
         #expect(try cluster.submit(payment).code == 0)
         try cluster.mustRun(["cluster", "kill", "2,3"])

@@ -4,8 +4,9 @@ import Testing
 /// What a script relies on: all commands take the same ids and durations, and print JSON.
 extension RealProcesses {
     @Test func commandsAgreeWithEachOther() throws {
-        let cluster = try LocalCluster.up(nodes: 3, shards: 2)
+        let cluster = try LocalCluster.up(nodes: 3, shards: 2, gateways: 1)
         defer { cluster.end() }
+        for party in 1...2 { try cluster.addToGateway(party) }
         func json(_ line: String) throws -> [String: Any] {
             let outcome = try cluster.mustRun(line.components(separatedBy: " ") + ["--json"])
             #expect(!outcome.json.isEmpty, "\(outcome)")

@@ -134,7 +134,7 @@ await "no alert" finds "absent(ALERTS{alertname!~'SuanpanDisk(FillingUp|Slow)'})
 leg=$("$suanpan" exchange pay --merchant 5005 --amount 7.75 2>&1 | grep -o '3005-[0-9-]*' | tail -n 1)
 "$suanpan" participants set 3003 --status suspended >/dev/null
 "$suanpan" payment refund "$leg" >/dev/null 2>&1
-card=$("$suanpan" pay --debtor 3006 --card tok_1 --creditor 2 --amount 1.00 2>/dev/null | grep -om 1 '^3006-[0-9-]*')
+card=$("$suanpan" pay --debtor 3006 --card tok_1 --creditor 3002 --amount 1.00 2>/dev/null | grep -om 1 '^3006-[0-9-]*')
 "$suanpan" cluster certificates revoke card-issuer-3006 >/dev/null
 await_alerts CardIssuerDown
 "$suanpan" payment refund "$card" >/dev/null 2>&1

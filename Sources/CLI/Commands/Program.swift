@@ -95,12 +95,12 @@ package enum Program {
         case let failure as Failure: return failure
         case is CancellationError, ClientError.outcomeUnknown(.cancelled): return .interrupted
         case let refusal as QRRefusal: return Failure(refusal)
+        case let refusal as GatewayClient.Refusal: return refusal.failure
         case is ConfigurationError, ClientError.misconfigured: code = .configuration
         case ClientError.outcomeUnknown(.expired): code = .expired
         case let error as ClientError: code = error.isTransient ? .unavailable : .refused
         case is SettlementError: code = .notSettled
         case is DirectoryFile.ImportError, is Schemas.LoadError: code = .invalidFile
-        case is BillRefusal: code = .billRefused
         case is CodeError: code = .invalidQRCode
         case BackupError.otherVersion: code = .configuration
         case let problems as VerifiedBackup.Problems where problems.needsNewerProgram: code = .configuration

@@ -218,7 +218,7 @@ extension WallTime {
     fileprivate static let form = "a time in UTC, as in 2026-11-23T09:00:00Z"
     fileprivate var utc: String { "\(date)T\(timeOfDay.prefix(8))Z" }
 
-    fileprivate init?(utc text: String) {
+    package init?(utc text: String) {
         let numbers = text.split { !$0.isNumber }.compactMap { UInt16($0).map(Int.init) }
         guard numbers.count == 6, let day = BusinessDay(year: numbers[0], month: numbers[1], day: numbers[2]) else {
             return nil

@@ -57,12 +57,8 @@ package struct Admin: Sendable {
         _ participant: ParticipantID, timeout: Duration = .seconds(10)
     ) throws -> SuanpanClient {
         guard workspace.hasCluster else { throw Failure.noCluster(workspace: workspace.root) }
-        let certificates = workspace.certificates
-        guard certificates.participants.contains(participant) else {
-            throw Failure(
-                .certificate,
-                "there is no certificate of participant \(participant) in \(certificates.directory): "
-                    + "'suanpan participants certify \(participant)' issues one")
+        guard workspace.certificates.participants.contains(participant) else {
+            throw Failure.noCertificate(of: participant, in: workspace)
         }
         return try client(Certificates.name(of: participant), timeout)
     }
@@ -96,5 +92,14 @@ extension Failure {
     /// - Parameter reason: what the cluster lacks, as in `no leader in shard 1`.
     package static func unavailable(_ reason: String) -> Failure {
         Failure(.unavailable, "the cluster is unavailable: \(reason): see 'suanpan cluster status'")
+    }
+}
+
+extension Failure {
+    package static func noCertificate(of participant: ParticipantID, in workspace: Workspace) -> Failure {
+        Failure(
+            .certificate,
+            "there is no certificate of participant \(participant) in \(workspace.certificates.directory): "
+                + "'suanpan participants certify \(participant)' issues one")
     }
 }

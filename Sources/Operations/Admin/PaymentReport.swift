@@ -14,8 +14,6 @@ package struct PaymentReport: Sendable {
     private let isRepeated: Bool
     private let creditor: ParticipantID?
     private let workspace: Workspace
-    /// The command that pays after a failure; `nil` = `suanpan payment resume`.
-    package var resumedBy: String?
     /// The id as the user has written it, perhaps with a text as its reference.
     package var name: String
     /// A line after the advice: what the caller knows about the cause of the outcome.
@@ -114,7 +112,7 @@ package struct PaymentReport: Sendable {
         // A new agreement has a number of its own.
         let agreement = outcome.row.guidance == .sign ? " --agreement NUMBER" : ""
         let advice = outcome.advice(
-            on: id, to: creditor, resuming: resumedBy ?? "suanpan payment resume \(name.shellWord)\(agreement)",
+            on: id, to: creditor, resuming: "suanpan payment resume \(name.shellWord)\(agreement)",
             until: resumable(outcome))
         guard let advice, let repairURL else { return advice }
         return "\(advice)\nthe payer's bank helps at \(repairURL)"

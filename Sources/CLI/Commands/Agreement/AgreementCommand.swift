@@ -92,13 +92,3 @@ struct AgreementEnd: AsyncParsableCommand {
         options.output.render(["id": "\(ended)", "status": "ended"], text: "agreement \(ended) has ended")
     }
 }
-
-extension GatewayClient {
-    private struct Today: Decodable { let day: String }
-
-    /// An id with the gateway's business day and a random reference.
-    func newID(debtor: ParticipantID, instructing: ParticipantID) async throws -> String {
-        let day = try await JSON.decode(Today.self, from: call(.GET, "/v1/caller")).day
-        return "\(debtor)-\(instructing)-\(day)-\(UInt64.random(in: 1..<1 << 47))"
-    }
-}

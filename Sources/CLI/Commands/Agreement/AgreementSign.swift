@@ -40,8 +40,6 @@ struct AgreementSign: PaymentRetry {
         let debtor, creditor: Party
     }
 
-    private struct Position: Decodable { let currency: String }
-
     private struct Result: Decodable {
         let status: String
         let outcome, agreement, repairUrl: String?
@@ -50,9 +48,7 @@ struct AgreementSign: PaymentRetry {
     func run() async throws {
         let debtor = try await debtor.id(in: options.workspace, flag: "--debtor")
         let institution = try await instructing.id(in: options.workspace, flag: "--instructing")
-        if let id, id.transaction.debtor != debtor || id.transaction.instructing != institution {
-            throw Failure.usage("--id \(id): the id that the first try has shown begins with \(debtor)-\(institution)-")
-        }
+        try id?.require(debtor: debtor, instructing: institution)
         let gateway = try GatewayClient(as: institution, options, address: gateway)
         defer { gateway.close() }
         let order = try await order(of: institution, at: gateway)
@@ -79,14 +75,11 @@ struct AgreementSign: PaymentRetry {
     /// The amounts have the institution's currency.
     private func order(of institution: ParticipantID, at gateway: GatewayClient) async throws -> Order {
         let payee = try await creditor?.id(in: options.workspace, flag: "--creditor") ?? institution
-        let own = try await JSON.decode(Position.self, from: gateway.call(.GET, "/v1/positions/\(institution)"))
-        guard let currency = CurrencyCode(text: own.currency)?.number else {
-            throw Failure.unknownParticipant(institution)
-        }
+        let currency = try await gateway.currency(of: institution)
         return try Order(
             amount: amount?.minorUnits(in: currency).description,
             maximumAmount: maximum?.minorUnits(in: currency, flag: "--maximum").description,
-            validUntil: until?.compactText, currency: own.currency, debtor: Party(account: account),
+            validUntil: until?.compactText, currency: Money.letters(currency), debtor: Party(account: account),
             creditor: Party(participant: payee))
     }
 }

@@ -21,7 +21,7 @@ struct ExchangePay: PaymentRetry {
             Examples:
               suanpan exchange pay --merchant 5005 --amount 88.00
               suanpan exchange pay --merchant 5006 --amount 10.00 --debtor 3001
-              suanpan qr make --merchant 5001 --amount 250.00 --json > code.json
+              suanpan qr make --merchant 5005 --amount 250.00 --json > code.json
               suanpan exchange pay "$(cut -d'"' -f4 code.json)"
             """)
     @Argument(help: "The text of a merchant's QR code, in quotes.") var code: String?

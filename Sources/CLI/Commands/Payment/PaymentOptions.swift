@@ -75,32 +75,6 @@ struct PaymentOptions: ParsableArguments {
         return report
     }
 
-    /// The same for a payment that the user can type again with `--id`. Then it is paid only once.
-    ///
-    /// - Parameters:
-    ///   - plan: what the payment does, as in `submitting CNY 52.00, 17 → 2`.
-    ///   - conflict: what to say if another payment has this id; `nil` = just that.
-    func payOnce(
-        _ payment: Instruction, as given: PaymentID?, _ plan: String, with client: SuanpanClient, isRepeated: Bool,
-        wait: Duration, conflict: String? = nil
-    ) async throws -> PaymentReport {
-        let id = given ?? PaymentID(payment.id)
-        // Ctrl-C may end the command at any time, so the user must know the id before the payment is sent.
-        Terminal.note("\(id)  \(plan); to retry, give this --id")
-        let report = try await pay(payment, as: id, with: client, isRepeated: isRepeated, wait: wait)
-        let word = id.description.shellWord
-        if case .conflict = report.result {
-            throw Failure(
-                .idConflict,
-                (conflict ?? "the first payment with this id was different")
-                    + ": 'suanpan payment \(word)' shows its outcome")
-        }
-        if report.result == .unknown {
-            Terminal.note("no reply in time: run the command again with --id \(word), and nobody is paid twice")
-        }
-        return report
-    }
-
     /// Prints the report. Unless the payment is accepted, ends the command with its exit code.
     ///
     /// - Parameters:
@@ -131,11 +105,16 @@ extension SuanpanClient {
     /// - Parameter given: the id of the first try; `nil` = this is the first try, so it gets a new id.
     func id(given: PaymentID?, debtor: ParticipantID, instructing: ParticipantID) async throws -> TransactionID {
         guard let given else { return try await newID(debtor: debtor, instructing: instructing) }
-        guard given.transaction.debtor == debtor, given.transaction.instructing == instructing else {
-            throw Failure.usage(
-                "--id \(given): the id that the first try has shown begins with \(debtor)-\(instructing)-")
-        }
+        try given.require(debtor: debtor, instructing: instructing)
         return given.transaction
+    }
+}
+
+extension PaymentID {
+    /// Checks the `--id` of a retry.
+    func require(debtor: ParticipantID, instructing: ParticipantID) throws {
+        if transaction.debtor == debtor, transaction.instructing == instructing { return }
+        throw Failure.usage("--id \(self): the id that the first try has shown begins with \(debtor)-\(instructing)-")
     }
 }
 

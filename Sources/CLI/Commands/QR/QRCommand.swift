@@ -1,4 +1,5 @@
 import ArgumentParser
+import NIOHTTP1
 import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClient
@@ -14,8 +15,10 @@ struct QRCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "qr", abstract: "Make, read and pay QR codes, and close their bills.",
         discussion: """
+            Each command calls a gateway with the key of one participant: the acquirer or the wallet.
+
             Example:
-              suanpan qr make --merchant 5001 --amount 19.99 --bill INV-1
+              suanpan qr make --merchant 5005 --amount 19.99 --bill INV-1
             """,
         subcommands: [QRMake.self, QRRead.self, QRPay.self, QRClose.self])
 }
@@ -26,40 +29,34 @@ struct QRRead: AsyncParsableCommand {
         abstract: "Show what a QR code says.",
         discussion: """
             If the directory knows the merchant, the name comes from there. A code that differs from its registered \
-            bill is refused.
+            bill is refused, and so is that of a merchant that nobody may pay.
 
             Examples:
-              suanpan qr make --merchant 5001 --json | cut -d'"' -f4 > code.txt
+              suanpan qr make --merchant 5005 --json | cut -d'"' -f4 > code.txt
               suanpan qr read "$(cat code.txt)"
             """)
-    @OptionGroup var location: WorkspaceOptions
     @Argument(help: "The QR code's text, in quotes.") var code: String
-    @OptionGroup var output: OutputOptions
+    @Option(help: GatewayClient.addressHelp) var gateway: String?
+    @OptionGroup var options: PaymentOptions
 
     func run() async throws {
         var facts = CodeFacts()
         switch try Code(code) {
-        case .merchant(let code):
-            let client = try location.workspace.admin.asAnybody()
-            defer { client.close() }
-            let shop = try await client.known(code.merchant)
-            let bill = try await client.bill(of: code, at: shop.acquirer)
+        case .merchant, .payer:
+            let gateway = try GatewayClient(as: nil, options, address: gateway)
+            defer { gateway.close() }
+            let read = try await gateway.read(code)
             facts = CodeFacts(
-                merchant: shop.id, name: shop.name, city: shop.city, status: "\(shop.status)", acquirer: shop.acquirer,
-                currency: code.currency.letters, amount: code.amount, bill: code.bill?.name.text,
-                expires: bill?.expiryText)
+                merchant: read.merchant.flatMap { UInt64($0) }.map { MerchantID($0) }, name: read.name, city: read.city,
+                acquirer: read.acquirer, wallet: read.wallet, currency: read.currency,
+                amount: read.amount.flatMap { UInt64($0) }, bill: read.bill, expires: read.expires)
         // The directory does not know the merchant. So these are the words of whoever has made the code.
         case .foreign(let code):
             facts = CodeFacts(
                 name: code.name, city: code.city, wallets: code.wallets, currency: code.currency.letters,
                 amount: code.amount)
-        // Only the wallet knows whose code it is.
-        case .payer(let code):
-            let client = try location.workspace.admin.asAnybody()
-            defer { client.close() }
-            facts.wallet = try await client.wallet(of: code)
         }
-        output.render(facts)
+        options.output.render(facts)
         if facts.wallets != nil { Terminal.note("\(CodeError.otherWallets)") }
     }
 }
@@ -67,7 +64,7 @@ struct QRRead: AsyncParsableCommand {
 /// What a QR code says. Each kind of code has some of these.
 private struct CodeFacts: Output {
     var merchant: MerchantID?
-    var name, city, status: String?
+    var name, city: String?
     var acquirer, wallet: ParticipantID?
     var wallets: [String]?
     var currency: String?
@@ -77,11 +74,23 @@ private struct CodeFacts: Output {
     var text: String {
         let number = currency.flatMap { CurrencyCode(letters: $0) }?.number ?? 0
         let rows: [(String, (any CustomStringConvertible)?)] = [
-            ("merchant", merchant), ("name", name), ("city", city), ("status", status), ("acquirer", acquirer),
+            ("merchant", merchant), ("name", name), ("city", city), ("acquirer", acquirer),
             ("wallet", wallet), ("wallets", wallets?.joined(separator: ", ")), ("currency", currency),
             ("amount", amount.map { Money($0, currency: number) }), ("bill", bill), ("expires", expires),
         ]
         return Table(rows: rows.compactMap { name, value in value.map { [name, $0.description] } }).text
+    }
+}
+
+extension GatewayClient {
+    /// A payer's code has only its wallet.
+    struct Reading: Decodable {
+        let merchant, name, city, currency, amount, bill, expires: String?
+        let acquirer, wallet: ParticipantID?
+    }
+
+    func read(_ code: String) async throws -> Reading {
+        try await JSON.decode(Reading.self, from: send(.POST, "/v1/codes/read", ["code": code]))
     }
 }
 

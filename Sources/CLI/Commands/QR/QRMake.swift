@@ -1,12 +1,9 @@
 import ArgumentParser
-import SuanpanAdmin
+import NIOHTTP1
 import SuanpanClearingModel
-import SuanpanClient
 import SuanpanCodes
 import SuanpanCommandSupport
 import SuanpanGatewayModel
-import SuanpanProducts
-import SuanpanSupervisor
 import SuanpanText
 import SuanpanWorkspace
 
@@ -18,17 +15,19 @@ struct QRMake: AsyncParsableCommand {
             paid once. Otherwise the code is static.
 
             A payer's QR code is good for one payment. The till scans it, and sends it to its wallet with a bill \
-            (--payer-code). For that, acquirer and wallet must use the gateway.
+            (--payer-code).
+
+            It calls a gateway with the key of the merchant's acquirer, or of the wallet.
 
             Examples:
-              suanpan qr make --merchant 5001 --amount 19.99 --bill INV-1
-              suanpan qr make --wallet 1
+              suanpan qr make --merchant 5005 --amount 19.99 --bill INV-1
+              suanpan qr make --wallet 3001
             """)
     @Option(help: "A merchant's number in the directory.") var merchant: MerchantID?
     @Option(help: "In a merchant's code: the amount, as in 19.99 (default: the payer enters it).")
     var amount: MoneyOption?
     @Option(help: "The ISO 4217 code, as in CNY (default: the merchant's currency).") var currency: CurrencyOption?
-    @Option(help: "Register a bill with this name, as in INV-1. It needs the acquirer's key.") var bill: String?
+    @Option(help: "Register a bill with this name, as in INV-1.") var bill: String?
     @Option(help: "How long the bill can be paid, 1s to 24h (default: 15m).") var expiresIn: DurationOption?
     @Option(help: "A payer's code that the till has scanned. Its wallet is asked to pay the bill.")
     var payerCode: String?
@@ -36,6 +35,12 @@ struct QRMake: AsyncParsableCommand {
     @Option(help: "Make a payer's code: the participant that runs the payer's wallet.") var wallet: ParticipantOption?
     @Option(help: "Also draw the code into this file.", completion: .file(extensions: ["svg"])) var svg: String?
     @OptionGroup var options: PaymentOptions
+
+    private struct Order: Encodable {
+        let merchant, amount, currency: String
+        let expiresIn: UInt32
+    }
+    private struct Made: Decodable { let code: String }
 
     /// In seconds.
     private var lifetime: UInt32 {
@@ -57,12 +62,16 @@ struct QRMake: AsyncParsableCommand {
             throw Failure.usage("--expires-in and --payer-code go with --bill")
         }
         try OutputFile.requireWritable(svg, flag: "svg")
-        let reader = try options.anybody()
-        defer { reader.close() }
         if let merchant {
-            try await makeCode(of: reader.known(merchant), reader)
+            let reader = try GatewayClient(as: nil, options, address: gateway)
+            defer { reader.close() }
+            try await makeCode(of: reader.merchant(merchant))
         } else if let wallet = try await wallet?.id(in: options.workspace, flag: "--wallet") {
-            guard let prefix = try await reader.profile(of: wallet)?.codePrefix, !prefix.isEmpty else {
+            let gateway = try GatewayClient(as: wallet, options, address: gateway)
+            defer { gateway.close() }
+            let profile = try await gateway.caller().participants.first { $0.participant == wallet }
+            guard let prefix = profile?.codePrefix else {
+                try await gateway.requireMember(wallet)
                 throw Failure(
                     .notFound,
                     "participant \(wallet) has no prefix for payers' codes: "
@@ -74,34 +83,32 @@ struct QRMake: AsyncParsableCommand {
         }
     }
 
-    private func makeCode(of shop: Merchant, _ reader: SuanpanClient) async throws {
-        let own = try await reader.currency(of: shop)
-        try currency?.require(own.number, of: "merchant \(shop.id)")
-        let units = try amount?.minorUnits(in: own.number)
-        if let units, !(1...Limits.maximumAmount).contains(units) {
-            let largest = Money(Limits.maximumAmount, currency: own.number)
-            throw Failure.usage("--amount: a code asks for more than 0, and for at most \(largest)")
-        }
-        var code = MerchantCode(merchant: shop.id, currency: own, amount: units)
-        var billID: String?
-        if let name = bill.flatMap(BillName.init), let units {
-            let client = try options.client(of: shop.acquirer)
-            defer { client.close() }
-            let day = try await client.payableDay(of: client.topology.slots.home(of: shop.acquirer))
-            let bill = try await client.registerBill(
-                name, at: shop.acquirer, on: day, merchant: shop.id, amount: units, currency: own, lifetime: lifetime)
-            let state = try await client.state(of: bill)
-            if state.isFinal { Terminal.note("this bill is \(state.name) already: a new one needs another name") }
-            code = try MerchantCode(of: bill, named: name)
-            billID = BillView(bill, named: name, state).id
-        }
-        // The till gets the code first, so it can close the bill whatever becomes of the notice.
-        let entered = amount == nil ? " --amount \(Money(1_999, currency: own.number).decimal)" : ""
-        try show(code.text(for: shop), for: "\(shop.name), \(shop.city)", example: "--from 17:9001\(entered)")
-        guard let billID, let payerCode else { return }
+    private func makeCode(of shop: Merchant) async throws {
         let gateway = try GatewayClient(as: shop.acquirer, options, address: gateway)
         defer { gateway.close() }
-        try await gateway.call(.PUT, "/v1/bills/\(billID.percentEncoded)/payer-code", ["payerCode": payerCode])
+        let own = try await gateway.currency(of: shop.acquirer)
+        try currency?.require(own, of: "merchant \(shop.id)")
+        let units = try amount?.minorUnits(in: own)
+        if let units, !(1...Limits.maximumAmount).contains(units) {
+            let largest = Money(Limits.maximumAmount, currency: own)
+            throw Failure.usage("--amount: a code asks for more than 0, and for at most \(largest)")
+        }
+        let owner = "\(shop.name), \(shop.city)"
+        let example = "--from 3001:9001" + (amount == nil ? " --amount \(Money(1_999, currency: own).decimal)" : "")
+        guard let bill, let units else {
+            let made = try await JSON.decode(Made.self, from: gateway.send(.GET, "/v1/merchants/\(shop.id)/code"))
+            var code = try MerchantCode(made.code)
+            code.amount = units
+            return try show(code.text(for: shop), for: owner, example: example)
+        }
+        let path = try await GatewayBill.path(bill, at: shop.acquirer, on: gateway.caller().day)
+        let order = Order(merchant: "\(shop.id)", amount: "\(units)", currency: Money.letters(own), expiresIn: lifetime)
+        let made = try await GatewayBill(gateway.send(.PUT, path, order))
+        if made.isFinal { Terminal.note("this bill is \(made.status) already: a new one needs another name") }
+        guard let code = made.code else { throw CodeError.unregistered }
+        // The till gets the code first, so it can close the bill whatever becomes of the notice.
+        try show(code, for: owner, example: example)
+        if let payerCode { try await gateway.call(.PUT, "\(path)/payer-code", ["payerCode": payerCode]) }
     }
 
     /// - Parameters:

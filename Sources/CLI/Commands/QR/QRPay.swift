@@ -1,8 +1,5 @@
 import ArgumentParser
-import SuanpanAdmin
 import SuanpanClearingModel
-import SuanpanClient
-import SuanpanClientCore
 import SuanpanCodes
 import SuanpanCommandSupport
 import SuanpanGatewayModel
@@ -13,19 +10,19 @@ struct QRPay: PaymentRetry {
     static let configuration = CommandConfiguration(
         commandName: "pay", abstract: "Pay with a QR code.",
         discussion: """
-            It needs the wallet's key. A merchant's code for one bill is paid once, by whichever wallet and account. \
-            With a payer's code, the wallet waits at the gateway until a till sends this code, and pays its bill.
+            It calls a gateway with the wallet's key. A merchant's code for one bill is paid once, by whichever wallet \
+            and account. With a payer's code, the wallet waits until a till sends this code, and pays its bill.
 
             Exit codes: 0 accepted, 1 rejected or refused, 2 unknown or awaiting authorisation. After 2 or Ctrl-C, run \
             the command again with --id and the id that it has shown. So nobody pays twice.
 
             Examples:
-              suanpan qr make --merchant 5001 --json | cut -d'"' -f4 > code.txt
-              suanpan qr pay "$(cat code.txt)" --from 17:9001 --amount 19.99
+              suanpan qr make --merchant 5005 --json | cut -d'"' -f4 > code.txt
+              suanpan qr pay "$(cat code.txt)" --from 3001:9001 --amount 19.99
             """)
     @Argument(help: "The QR code's text, in quotes.") var code: String
     @Option(help: "The payer's bank and account, BANK:ACCOUNT.") var from: CustomerAccount?
-    @Option(help: "With a merchant's code: the institution that runs the payer's wallet (default: 1).")
+    @Option(help: "With a merchant's code: who runs the payer's wallet (default: the payer's bank).")
     var wallet: ParticipantOption?
     @Option(help: GatewayClient.addressHelp) var gateway: String?
     @Option(help: "The amount, as in 19.99. A code or a bill with another one is refused.") var amount: MoneyOption?
@@ -50,28 +47,26 @@ struct QRPay: PaymentRetry {
     }
 
     private func pay(_ code: MerchantCode, from account: AccountOption, at bank: ParticipantID) async throws {
+        let (order, money) = try order(for: self.code, from: account)
+        let wallet = try await wallet?.id(in: options.workspace, flag: "--wallet") ?? bank
+        try id?.require(debtor: bank, instructing: wallet)
+        let gateway = try GatewayClient(as: wallet, options, address: gateway)
+        defer { gateway.close() }
+        let shop = try await gateway.merchant(code.merchant)
+        let id = if let id { "\(id)" } else { try await gateway.newID(debtor: bank, instructing: wallet) }
+        // Ctrl-C may end the command at any time, so the user must know the id before the payment is sent.
+        Terminal.note("\(id)  submitting \(money) to \(shop.name), \(shop.city); to retry, give this --id")
+        try await gateway.submit(order, to: "payments", as: id, wait: wait.duration).finish(options.output)
+    }
+
+    /// The order that pays a merchant's code, and its amount.
+    func order(for text: String, from account: AccountOption) throws -> (GatewayOrder, Money) {
+        let code = try MerchantCode(text)
         let units = try code.amount(entered: amount?.minorUnits(in: code.currency.number), in: currency?.code)
-        let institution = try await (wallet ?? .first).id(in: options.workspace, flag: "--wallet")
-        let client = try options.client(of: institution)
-        defer { client.close() }
-        let id = try await client.id(given: id, debtor: bank, instructing: institution)
-        let scanned = try await client.verified(code, for: id)
-        var payment = scanned.payment(id, kind: .qrMerchantPresented, amount: units)
-        payment.debtorAccount = try account.token(at: bank, in: options.workspace)
-        if authorise { payment.requestAuthorisation() }
-        if scanned.bill != nil { Terminal.note("\(id)  claiming the bill") }
-        do {
-            payment = try await client.claimBill(of: scanned, for: payment, wait: wait.duration)
-        } catch let refusal as BillRefusal {
-            throw Failure(.billRefused, "nothing was paid now, because \(refusal)")
-        } catch let error as ClientError {
-            Terminal.note("nothing was paid now: run the command again with --id \(id)")
-            throw error
-        }
-        var report = try await options.payOnce(
-            payment, as: self.id, "submitting \(payment.money) to \(scanned.shop.name), \(scanned.shop.city)",
-            with: client, isRepeated: isRepeated, wait: wait.duration)
-        if payment.paysBill { report.resumedBy = "suanpan qr pay CODE --from BANK:ACCOUNT" }
-        try options.finish(report)
+        var order = GatewayOrder(units, currency: code.currency.number)
+        order.code = text
+        order.debtor = Party(account: account.text)
+        order.authorisedBy = authorise ? "debtor" : "nobody"
+        return (order, Money(units, currency: code.currency.number))
     }
 }
