@@ -1,4 +1,5 @@
 import Foundation
+import SuanpanClearingModel
 import SuanpanGatewayModel
 import SuanpanText
 import Testing
@@ -10,6 +11,15 @@ struct JSONWriterTests {
         let text = String(String.UnicodeScalarView(scalars.compactMap { Unicode.Scalar($0) }))
         #expect(JSONWriter.bytes(text) == JSON.bytes(text))
         #expect(String(json: try JSONValue(JSONWriter.bytes(text)))?.utf8.elementsEqual(text.utf8) == true)
+    }
+
+    @Test func numbersAndTimesHaveTheirUsualForm() {
+        let numbers = [Int.min, -1, 0, 9, 10, Int.max]
+        #expect(JSONWriter.bytes(numbers) == JSON.bytes(numbers))
+        for milliseconds in stride(from: UInt64(0), to: 5_000_000_000_000, by: 9_999_999_937) {
+            let time = WallTime(milliseconds: milliseconds)
+            #expect(JSONWriter.text(time) == "\"\(time.date)T\(time.timeOfDay)Z\"")
+        }
     }
 
     @Test func aMessageWithAllFieldsHasThemInTheirCanonicalOrder() throws {

@@ -72,6 +72,20 @@ final class InboxTests: Sendable {
         }
     }
 
+    @Test func theRequestsWithoutAnEndAreFoundBehindManyCredits() async throws {
+        let requests = (1...4).map { payment(1, 2, 100, sequence: $0).withAuthorisation(.creditor) }
+        let waiting = line(1, .reserved, requests[1])
+        let lines = [
+            line(0, .reserved, requests[0], day: testDay.before(1)), waiting, line(2, .reserved, requests[2]),
+            line(3, .reserved, requests[3]), line(4, .creditorTimeout, requests[2].expiring),
+        ]
+        let inbox = try open()
+        let credits = (5..<2_500).map { line($0) }
+        try await inbox.add(lines + credits + [line(2_500, .accepted, requests[3].accepting)], 0..<2_501)
+        #expect(try await inbox.requestsWithoutEnd(to: two) == [waiting])
+        #expect(try await inbox.requestsWithoutEnd(to: one) == [], "the debtor is not asked")
+    }
+
     /// The gateways get the log in different batches, and at different speeds. One of them begins again from the start.
     @Test(arguments: 0..<5 as Range<UInt64>)
     func aCallerThatChangesGatewaysGetsEachEventOnce(seed: UInt64) async throws {

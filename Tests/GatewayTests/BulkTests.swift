@@ -99,6 +99,21 @@ struct BulkTests {
         #expect(try network.debits(of: 3001) == 100 && network.debits(of: 20) == 0)
     }
 
+    @Test func resumptionsDoNotWaitForEachOthersAuthorisers() throws {
+        let network = try TestNetwork()
+        defer { network.end() }
+        let (payer, payee) = try (network.gateway(as: 3001), network.gateway(as: 20))
+        let failed = (1...70).map { (payer.id("failed\($0)"), order.replacing("CNY", with: "EUR")) }
+        #expect(try payer.post("/v1/payments?wait=60", Bulk.payments(failed)).status == 200)
+        let next = failed.map { id, _ in
+            (id + "b", GatewayCaller.order(1, to: 20, #""authorisedBy": "creditor", "resumes": "\#(id)","#))
+        }
+        let waiting = payer.start(.POST, "/v1/payments?wait=60", Bulk.payments(next + [(payer.id("plain"), order)]))
+        try eventually("all reservations") { try payer.get("/v1/positions/3001")["reserved"] == "70" }
+        #expect(try payee.post("/v1/authorisations?wait=60", Bulk.responses(next.map { ($0.0, yes) })).status == 200)
+        #expect(try waiting.reply().items().map(\.summary) == Array(repeating: "200 accepted", count: 71))
+    }
+
     @Test func nothingIsPaidWhileTheStoreFails() throws {
         let network = try TestNetwork()
         defer { network.end() }

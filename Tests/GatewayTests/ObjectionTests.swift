@@ -51,17 +51,17 @@ struct ObjectionTests {
         let (bank, payee) = try (XMLBank(caller: network.gateway(as: 3001)), network.gateway(as: 20))
         let sponsor = role == "CdtrAgt" ? 20 : 3001
         let small = sponsored(1, by: UInt32(sponsor))
-        try network.change([.participant(small), .profile(ParticipantProfile(participant: small.id, name: "Hill"))])
+        try network.change([.participant(small)])
+        var name = "<BICFI>HILLCNBJ</BICFI>"
         func agent(_ role: String, _ participant: Int) -> String {
             "<\(role)><FinInstnId>\(XMLBank.agent(participant))</FinInstnId></\(role)>"
         }
         func id(_ number: Int) -> String { bank.caller.id(XMLBank.uetr(number)) }
-        func status(_ number: Int, account: String = "62220001", wait: Int = 0) throws -> String {
+        func status(_ number: Int, wait: Int = 0) throws -> String {
             let transfer = bank.transfer("T\(number)", uetr: number, to: 20)
-                .replacing(agent(role, sponsor), with: agent(role, Int(small.id.rawValue)))
+                .replacing(agent(role, sponsor), with: "<\(role)><FinInstnId>\(name)</FinInstnId></\(role)>")
                 .replacing("<Dbtr>", with: agent("InstgAgt", 3001) + agent("InstdAgt", 20) + "<Dbtr>")
                 .replacing("</Dbtr>", with: "</Dbtr><DbtrAcct><Id><Othr><Id>62220001</Id></Othr></Id></DbtrAcct>")
-                .replacing("62220001", with: account)
             return try bank.read(bank.caller.post("/v1/iso20022?wait=\(wait)", bank.pacs008(transfer)).body, "TxSts")
         }
         func outcome(_ number: Int) throws -> Outcome? {
@@ -71,23 +71,64 @@ struct ObjectionTests {
         func approve(_ number: Int) throws -> String? {
             try payee.put("/v1/payments/\(id(number))/authorisation", #"{"approved": true}"#).result
         }
+        // No participant has this BIC yet.
         for number in 1...2 {
             try eventually("the reservation") { try status(number) == "PDNG" && outcome(number) == .reserved }
         }
         #expect(try approve(1) == "accepted")
 
         try network.block("62220001", at: small.id.rawValue)
+        var profile = ParticipantProfile(participant: small.id, name: "Hill")
+        profile.bic = "HILLCNBJ"
+        try network.change([.profile(profile)])
+        var number = 10
+        try eventually("the new BIC") {
+            number += 1
+            return try status(number) == "RJCT"
+        }
         #expect(try status(1, wait: 60) == "ACSP", "a decided id keeps its outcome")
         #expect(try status(2) == "PDNG" && outcome(2) == .reserved, "so does a reserved one")
         try eventually("an outcome") { try status(3) != "PDNG" || outcome(3) == .reserved }
         let rejection = try #require(try outcome(3), "RJCT needs a final outcome in the ledger")
         try #require(rejection != .reserved && rejection != .accepted)
         #expect(try status(3, wait: 60) == "RJCT")
-        try eventually("another account's payment") { try status(4, account: "7") == "PDNG" && outcome(4) == .reserved }
+        let byNumber = XMLBank.agent(Int(small.id.rawValue))
+        let first = name
+        for other in [
+            byNumber, "<BICFI/>" + byNumber, "<BICFI>hillcnbj123</BICFI>",
+            "<ClrSysMmbId><MmbId> \(small.id) </MmbId></ClrSysMmbId>",
+        ] {
+            name = other
+            number += 1
+            #expect(try status(number, wait: 60) == "RJCT", "\(other)")
+        }
+        name = first
 
         try network.block("62220001", at: small.id.rawValue, .lifted)
         #expect(try status(3, wait: 60) == "RJCT" && approve(3) != "accepted")
         #expect(try network.debits(of: 3001) == 100)
+    }
+
+    @Test func neitherJSONNorCSVCanNameAnAgentOrAnEmptyAccount() throws {
+        let network = try TestNetwork()
+        defer { network.end() }
+        let payer = try network.gateway(as: 3001)
+        for fields in [#""account": "1", "agent": "1051578""#, #""account": """#] {
+            let order = #"{"amount": "1", "currency": "CNY", "creditor": {"participant": 3002, \#(fields)}}"#
+            #expect(try payer.put("/v1/payments/\(payer.id("1"))", order).summary == "422 invalid")
+        }
+        let file =
+            "date,reference,creditor,account,name,amountDecimal,agent\n\(payer.day.compactText),1,3002,1,Li,1,1051578\n"
+        #expect(try payer.post("/v1/batches", file).summary == "422 invalid")
+        #expect(try network.debits(of: 3001) == 0)
+    }
+
+    @Test func aBillThatIsNamedByAUUIDLearnsHowToShortenIt() throws {
+        let network = try TestNetwork()
+        defer { network.end() }
+        let acquirer = try network.gateway(as: 3002)
+        #expect(try acquirer.get("/v1/bills/\(acquirer.id(XMLBank.uetr(1)))").body.contains("base64url"))
+        #expect(try acquirer.get("/v1/bills/\(acquirer.id("-_9kZ3vYQ0eR2b6XwT8a1g"))").summary == "404 notFound")
     }
 
     @Test func anEmptyOptionalTextCountsAsAbsent() throws {

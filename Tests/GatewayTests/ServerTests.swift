@@ -164,8 +164,9 @@ struct ServerTests {
             let body = #"{"payments": [\#(String(repeating: "{},", count: 999)){}]}"#
             let caller = try await server.connect(
                 as: 7, sending: request("POST /v1/payments", body: body) + request("GET /"))
-            try await RunningServer.until { caller.statuses.count == 2 }
-            #expect(caller.statuses == [200, 429])
+            caller.send(request("GET /v1/authorisations"))
+            try await RunningServer.until { caller.statuses.count == 3 }
+            #expect(caller.statuses == [200, 429, 200], "payments must not keep a bank from authorising")
         }
     }
 

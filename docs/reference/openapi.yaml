@@ -9,7 +9,7 @@ info:
     until you get 200. No other status says that a payment has failed: an earlier try may have been accepted.
 
     Amounts are whole minor units, as strings: `"5200"` is CNY 52.00. Errors are problem details of RFC 9457.
-    A field that is `null` counts as absent, and so does an optional text, name or account that is empty. A repeated
+    A field that is `null` counts as absent, and so does an optional text or name that is empty. A repeated
     key is refused. A file, in XML or CSV, is sent as its bytes, with any `Content-Type`.
 servers:
   - url: /
@@ -1283,7 +1283,7 @@ components:
           description: >-
             An IBAN, digits, or a card's token. It arrives as it is written. If the debtor is a card network, give its
             token, which has a letter and fewer than 13 digits in a row. A card number is refused.
-          pattern: "^[ -~]{0,64}$"
+          pattern: "^[ -~]{1,64}$"
           examples: ["6222 0212 0001 2345 678"]
         name: {type: string, maxLength: 140, examples: [王小明]}
 

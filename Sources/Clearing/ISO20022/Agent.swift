@@ -8,7 +8,7 @@ package struct Agent: Hashable, Sendable {
     fileprivate var bic: String?
     /// A code of ISO, `ownSystem`, or `nil`.
     private var system: String?
-    private var memberID: String?
+    fileprivate var memberID: String?
     private var name: String?
     /// Identifiers that are only passed on in messages: the directory has none of them.
     private var lei, otherID, branch: String?
@@ -55,6 +55,17 @@ package struct Agent: Hashable, Sendable {
             system = try (member.optional("ClrSysId", "Cd") ?? member.optional("ClrSysId", "Prtry"))?.text()
             memberID = try member.required("MmbId").text()
         }
+    }
+
+    /// The identifiers as a tolerant bank might read them, whatever is wrong with the element.
+    init(tolerating field: Field) {
+        func text(_ path: String...) -> String? {
+            let found = path.reduce(field.element["FinInstnId"]) { $0?[$1] }?.text.filter { !$0.isWhitespace }
+            return found?.isEmpty == false ? found?.uppercased() : nil
+        }
+        bic = text("BICFI")
+        system = text("ClrSysMmbId", "ClrSysId", "Cd") ?? text("ClrSysMmbId", "ClrSysId", "Prtry")
+        memberID = text("ClrSysMmbId", "MmbId")
     }
 
     /// Its ids and its name, as far as it has them: `ICBKCNBJ CNAPS:102100099996`.
@@ -131,9 +142,12 @@ package struct AgentDirectory: Sendable {
         return known.isEmpty ? fitting.filter { currencies[$0] == nil } : known
     }
 
-    /// Whether the agent is some participant, but not this one. If its identifiers contradict each other, each counts.
-    /// The BIC of an unknown branch counts for its head office.
+    /// Whether one of the agent's identifiers names another participant, and not this one too. The BIC of an unknown
+    /// branch counts for its head office, and the number of a sponsored participant counts in any clearing system.
     package func isOtherParticipant(_ agent: Agent, than participant: ParticipantID) -> Bool {
+        if let number = agent.memberID.flatMap({ UInt32($0) }), ParticipantID(number).sponsor == participant {
+            return true
+        }
         let fitting = participants(agent)
         guard fitting.isEmpty else { return !fitting.contains(participant) }
         let identifiers = agent.identifiers + (agent.bic.map { [$0.prefix(8) + "XXX"] } ?? [])

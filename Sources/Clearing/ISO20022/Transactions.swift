@@ -78,8 +78,8 @@ package struct CreditTransfer: Sendable {
         let agents = try (field.required("DbtrAgt"), field.required("CdtrAgt"))
         sender = try Agent(field.optional("InstgAgt") ?? agents.0)
         receiver = try Agent(field.optional("InstdAgt") ?? agents.1)
-        debtorAgent = (try? Agent(agents.0)).flatMap { [sender] in $0 == sender ? nil : $0 }
-        creditorAgent = (try? Agent(agents.1)).flatMap { [receiver] in $0 == receiver ? nil : $0 }
+        debtorAgent = (try? Agent(agents.0)) == sender ? nil : Agent(tolerating: agents.0)
+        creditorAgent = (try? Agent(agents.1)) == receiver ? nil : Agent(tolerating: agents.1)
         debtor = try Customer(field, role: "Dbtr")
         creditor = try Customer(field, role: "Cdtr")
         text = try field.optional("RmtInf")?.all("Ustrd").map { try $0.text(limit: 140) }.joined(separator: " ") ?? ""

@@ -41,7 +41,11 @@ package struct HTTPRequest: Sendable {
 
 extension HTTPRequestHead {
     /// Without the query, and with its percent signs.
-    package var path: Substring { Substring(uri.utf8.prefix { $0 != UInt8(ascii: "?") }) }
+    package var path: Substring {
+        var uri = uri
+        let length = uri.withUTF8 { $0.firstIndex(of: UInt8(ascii: "?")) ?? $0.count }
+        return Substring(uri.utf8.prefix(length))
+    }
 
     /// `nil` if the body comes in chunks. The decoder has refused a length that is no number.
     package var bodyLength: Int? {
@@ -64,7 +68,11 @@ package struct HTTPResponse: Sendable {
 
 extension HTTPResponse {
     package init(_ text: String, type: String = "text/plain; charset=utf-8", status: HTTPResponseStatus = .ok) {
-        self.init(status: status, headers: ["Content-Type": type], body: ByteBuffer(string: text))
+        self.init(ByteBuffer(string: text), type: type, status: status)
+    }
+
+    package init(_ body: ByteBuffer, type: String, status: HTTPResponseStatus) {
+        self.init(status: status, headers: ["Content-Type": type], body: body)
     }
 
     /// The response to a refused request, with `text` as its body.

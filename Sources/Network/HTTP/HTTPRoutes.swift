@@ -4,74 +4,96 @@ import NIOHTTP1
 /// one part that is not empty, as in `PUT /payments/*/cancellation`. Of several paths that fit, the one with the fewest
 /// `*` wins.
 package struct HTTPRoutes<Route> {
-    fileprivate struct Page {
-        let path: Substring
-        /// The routes, by HTTP method.
-        let routes: [String: (key: String, route: Route)]
-    }
-
-    private let pages: [Page]
-    /// The pattern of each page.
-    private let patterns: [PathPattern]
+    private let table: RouteTable
+    private let routes: [Route]
 
     package init(_ routes: [String: Route]) {
-        pages = Dictionary(grouping: routes) { $0.key.drop { $0 != "/" } }.map { path, routes in
-            let methods = routes.map { (String($0.key.prefix { $0 != " " }), (key: $0.key, route: $0.value)) }
-            return Page(path: path, routes: Dictionary(uniqueKeysWithValues: methods))
-        }.sorted { ($0.path.count { $0 == "*" }, $0.path) < ($1.path.count { $0 == "*" }, $1.path) }
-        patterns = pages.map { PathPattern($0.path) }
+        table = RouteTable(keys: Array(routes.keys))
+        self.routes = Array(routes.values)
     }
 
     /// - Returns: the route, and the decoded part of the path for each `*`.
     /// - Throws: 404 if no route has the path, and 405 if none has it with this method. 400 if the path or the query
     ///   cannot be decoded, or if the query repeats a name.
     package func match(_ request: HTTPRequest) throws(HTTPError) -> (route: Route, parameters: [String]) {
-        guard let (number, parts) = PathPattern.first(of: patterns, matching: request.path) else {
-            let known = pages.map(\.path).sorted().joined(separator: ", ")
-            throw HTTPError(.notFound, "no such page; there are \(known)")
-        }
-        let page = pages[number]
-        guard let route = page.routes[request.head.method.rawValue]?.route else {
-            let allowed = page.routes.keys.sorted().joined(separator: ", ")
-            throw HTTPError(.methodNotAllowed, "this page takes only \(allowed)", headers: ["Allow": allowed])
-        }
-        _ = try request.parsedQuery.get()
-        var parameters: [String] = []
-        for part in parts { parameters.append(try part.decoded()) }
-        return (route, parameters)
+        let (number, parameters) = try table.match(request)
+        return (routes[number], parameters)
     }
 
     /// The route of a request whose body may not be there yet. The key has no text of the caller's, so it may stand in
     /// a log or a metric.
     package func route(of head: HTTPRequestHead) -> (key: String, route: Route)? {
-        guard let (number, _) = PathPattern.first(of: patterns, matching: head.path) else { return nil }
-        return pages[number].routes[head.method.rawValue]
+        guard let number = table.number(of: head) else { return nil }
+        return (table.keys[number], routes[number])
     }
 }
 
-/// A path with `*`. It compares bytes, because a server tries many patterns for each request.
-private struct PathPattern: Sendable {
-    private let bytes: [UInt8]
+extension HTTPRoutes: Sendable where Route: Sendable {}
 
-    init(_ path: Substring) { bytes = Array(path.utf8) }
-
-    /// The position of the first pattern that fits, and the part of the path for each of its `*`.
-    static func first(of patterns: [PathPattern], matching path: Substring) -> (number: Int, parts: [Substring])? {
-        let bytes = Array(path.utf8)
-        guard let number = patterns.firstIndex(where: { $0.matches(bytes) { _ in } }) else { return nil }
-        var parts: [Substring] = []
-        _ = patterns[number].matches(bytes) { parts.append(Substring(decoding: bytes[$0], as: UTF8.self)) }
-        return (number, parts)
+/// Finds the position of a request's key. It is not generic, and compares bytes, because it runs for each request.
+private final class RouteTable: Sendable {
+    private struct Page {
+        let path: Substring
+        /// The positions of the keys with this path.
+        let methods: [(method: HTTPMethod, number: Int)]
     }
 
-    private func matches(_ path: [UInt8], part: (Range<Int>) -> Void) -> Bool {
+    let keys: [String]
+    private let pages: [Page]
+    /// The paths of all pages, and where each is among these bytes.
+    private let patterns: [UInt8]
+    private let ranges: [Range<Int>]
+
+    init(keys: [String]) {
+        self.keys = keys
+        pages = Dictionary(grouping: keys.indices) { keys[$0].drop { $0 != "/" } }.map { path, numbers in
+            Page(path: path, methods: numbers.map { (HTTPMethod(rawValue: String(keys[$0].prefix { $0 != " " })), $0) })
+        }.sorted { ($0.path.count { $0 == "*" }, $0.path) < ($1.path.count { $0 == "*" }, $1.path) }
+        var patterns: [UInt8] = []
+        ranges = pages.map { page in
+            patterns += page.path.utf8
+            return patterns.count - page.path.utf8.count..<patterns.count
+        }
+        self.patterns = patterns
+    }
+
+    func number(of head: HTTPRequestHead) -> Int? {
+        page(of: head.path) { _ in }?.methods.first { $0.method == head.method }?.number
+    }
+
+    func match(_ request: HTTPRequest) throws(HTTPError) -> (number: Int, parameters: [String]) {
+        var parts: [Substring] = []
+        guard let page = page(of: request.path, part: { parts.append(String(decoding: $0, as: UTF8.self)[...]) }) else {
+            let known = pages.map(\.path).sorted().joined(separator: ", ")
+            throw HTTPError(.notFound, "no such page; there are \(known)")
+        }
+        guard let number = page.methods.first(where: { $0.method == request.head.method })?.number else {
+            let allowed = page.methods.map(\.method.rawValue).sorted().joined(separator: ", ")
+            throw HTTPError(.methodNotAllowed, "this page takes only \(allowed)", headers: ["Allow": allowed])
+        }
+        _ = try request.parsedQuery.get()
+        return (number, try parts.map { part throws(HTTPError) in try part.decoded() })
+    }
+
+    /// - Parameter part: gets the part of the path for each `*` of the page.
+    private func page(of path: Substring, part: (UnsafeBufferPointer<UInt8>) -> Void) -> Page? {
+        var path = path
+        return path.withUTF8 { path in
+            guard let number = ranges.firstIndex(where: { matches(path, $0) { _ in } }) else { return nil }
+            _ = matches(path, ranges[number]) { part(UnsafeBufferPointer(rebasing: path[$0])) }
+            return pages[number]
+        }
+    }
+
+    private func matches(_ path: UnsafeBufferPointer<UInt8>, _ pattern: Range<Int>, part: (Range<Int>) -> Void) -> Bool
+    {
         var at = 0
-        for byte in bytes {
+        for index in pattern {
             let start = at
-            if byte == UInt8(ascii: "*") {
+            if patterns[index] == UInt8(ascii: "*") {
                 while at < path.count, path[at] != UInt8(ascii: "/") { at += 1 }
                 part(start..<at)
-            } else if at < path.count, path[at] == byte {
+            } else if at < path.count, path[at] == patterns[index] {
                 at += 1
             }
             if at == start { return false }
@@ -80,21 +102,24 @@ private struct PathPattern: Sendable {
     }
 }
 
-extension HTTPRoutes: Sendable where Route: Sendable {}
-extension HTTPRoutes.Page: Sendable where Route: Sendable {}
-
 extension Substring {
     /// Splits bytes, not characters, which is much faster. Empty parts stay.
     func parts(between separator: Unicode.Scalar, maxSplits: Int = .max) -> [Substring] {
-        utf8.split(separator: UInt8(ascii: separator), maxSplits: maxSplits, omittingEmptySubsequences: false)
-            .map(Substring.init)
+        var text = self
+        return text.withUTF8 { bytes in
+            bytes.split(separator: UInt8(ascii: separator), maxSplits: maxSplits, omittingEmptySubsequences: false)
+                .map { String(decoding: UnsafeBufferPointer(rebasing: $0), as: UTF8.self)[...] }
+        }
     }
 
     /// Undoes percent-encoding. Foundation would let a wrong escape pass as text.
     ///
     /// - Parameter plus: what a `+` means.
     func decoded(plus: Unicode.Scalar = "+") throws(HTTPError) -> String {
-        guard utf8.contains(where: { $0 == UInt8(ascii: "%") || $0 == UInt8(ascii: "+") }) else { return String(self) }
+        var text = self
+        guard text.withUTF8({ $0.contains(UInt8(ascii: "%")) || $0.contains(UInt8(ascii: "+")) }) else {
+            return String(self)
+        }
         let wrong = "the URL must be UTF-8, and each % in it needs two hexadecimal digits; write a % itself as %25"
         var bytes: [UInt8] = []
         var rest = utf8.makeIterator()
@@ -108,7 +133,7 @@ extension Substring {
             default: bytes.append(byte)
             }
         }
-        guard let text = String(validating: bytes, as: UTF8.self) else { throw HTTPError(.badRequest, wrong) }
-        return text
+        guard let decoded = String(validating: bytes, as: UTF8.self) else { throw HTTPError(.badRequest, wrong) }
+        return decoded
     }
 }

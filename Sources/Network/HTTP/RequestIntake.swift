@@ -26,7 +26,11 @@ final class RequestIntake: ChannelDuplexHandler {
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         held.discardReadBytes()
-        held.writeImmutableBuffer(unwrapInboundIn(data))
+        if held.readableBytes == 0 {
+            held = unwrapInboundIn(data)
+        } else {
+            held.writeImmutableBuffer(unwrapInboundIn(data))
+        }
         resume()
     }
 

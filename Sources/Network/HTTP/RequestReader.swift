@@ -161,6 +161,7 @@ final class RequestReader: ChannelInboundHandler {
     /// - Parameter framing: the header that says where the body ends.
     func begin(_ response: HTTPResponse, _ framing: (name: String, value: String)) {
         var headers = response.headers
+        headers.reserveCapacity(8)
         headers.add(name: framing.name, value: framing.value)
         headers.add(contentsOf: server.headers)
         if server.isDraining { staysOpen = false }

@@ -72,9 +72,10 @@ struct Call: Sendable {
     @inline(never)
     func body<Body: RequestBody>(_: Body.Type) throws -> Body { try Body(json: Array(buffer: request.body)) }
 
-    /// The id in the path and the body, as one item.
-    func item<Body>(_: Body.Type) throws -> BulkRequest.Item<Body> {
-        BulkRequest.Item(id: try id(), json: Array(buffer: request.body))
+    /// The id in the path and the body, as a list of one item.
+    @inline(never)
+    func item<Body>(_: Body.Type) throws -> [BulkRequest.Item<Body>] {
+        [BulkRequest.Item(id: try id(), json: Array(buffer: request.body))]
     }
 
     /// Responds to a request with many items, which count for a quota meanwhile.
@@ -107,8 +108,7 @@ extension HTTPResponse {
     }
 
     init(bytes: [UInt8], type: String = "application/json", status: HTTPResponseStatus = .ok) {
-        self.init("", type: type, status: status)
-        body = ByteBuffer(bytes: bytes)
+        self.init(ByteBuffer(bytes: bytes), type: type, status: status)
     }
 
     init(_ problem: Problem) {
@@ -123,6 +123,10 @@ extension HTTPResponse {
         if route == ISO20022Requests.route { self = with(rejectionOf: problem) }
         for (name, value) in error.headers { headers.replaceOrAdd(name: name, value: value) }
     }
+
+    /// The response to a request with one item.
+    @inline(never)
+    init(only results: [PaymentResult]) throws { self.init(try results[0].get()) }
 
     /// 200 if the outcome is final, otherwise 202.
     init(_ payment: PaymentView) { self.init(json: payment, status: payment.isFinal ? .ok : .accepted) }

@@ -6,17 +6,18 @@ import SuanpanHTTP
 import SuanpanISO20022
 
 /// One operation of docs/reference/openapi.yaml.
-struct Route: Sendable {
+final class Route: Sendable {
     typealias Handler = @Sendable (Gateway, Call) async throws -> HTTPResponse
 
     /// How the server treats a request.
     enum Kind {
         /// It counts as bulk work if its body is long.
         case usual
-        /// It never counts as bulk work, because payments time out while it waits.
-        case urgent
-        /// It waits for news.
+        /// It waits for events.
         case poll
+        /// A response, or the poll for requests. Payments time out while it waits. So it never counts as bulk work,
+        /// and has a rate limit of its own.
+        case authorisation
         /// Bulk work, which may cover thousands of payments. A statement changes nothing.
         case statement, batch
     }
@@ -62,15 +63,18 @@ extension Gateway {
     static let routes = HTTPRoutes<Route>([
         "PUT /v1/payments/*": Route(query: ["wait"]) { try await $0.payments.pay($1) },
         "GET /v1/payments/*": Route { try await $0.payments.show($1) },
-        "PUT /v1/payments/*/authorisation": Route(query: ["wait"]) { try await $0.authorisations.respond($1) },
+        "PUT /v1/payments/*/authorisation": Route(query: ["wait"], kind: .authorisation) {
+            try await $0.authorisations.respond($1)
+        },
         "PUT /v1/payments/*/cancellation": Route(query: ["wait"]) { try await $0.payments.cancel($1) },
         "POST /v1/payments": Route(query: ["wait"], bodyLimit: 2 << 20, list: "payments") {
             try await $0.payments.payMany($1)
         },
-        "GET /v1/authorisations": Route(query: ["participant", "wait", "format"], kind: .poll) {
+        "GET /v1/authorisations": Route(query: ["participant", "wait", "format"], kind: .authorisation) {
             try await $0.authorisations.poll($1)
         },
-        "POST /v1/authorisations": Route(query: ["wait"], bodyLimit: 512 << 10, kind: .urgent, list: "responses") {
+        "POST /v1/authorisations": Route(query: ["wait"], bodyLimit: 512 << 10, kind: .authorisation, list: "responses")
+        {
             try await $0.authorisations.respondToMany($1)
         },
 

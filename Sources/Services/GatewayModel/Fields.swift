@@ -20,7 +20,9 @@ extension RequestBody {
         let errors = fields.finish()
         guard let first = errors.first else { return }
         let more = errors.count > 1 ? "; and \(errors.count - 1) more" : ""
-        throw Problem(.invalid, "\(first.pointer ?? ""): \(first.detail)\(more)", errors: Array(errors.prefix(20)))
+        throw Problem(
+            .invalid, "\(first.pointer ?? ""): \(first.detail)\(more)", errors: Array(errors.prefix(Fields.shownErrors))
+        )
     }
 }
 
@@ -46,7 +48,10 @@ extension UInt32: FieldValue {
 /// Reads the fields of one JSON object, and collects what is wrong with them. `Decodable` alone would stop at the first
 /// mistake, and ignore unknown fields.
 package struct Fields {
-    private let values: [String: JSONValue]
+    fileprivate static let shownErrors = 20
+
+    /// An object has few fields, so a search is quicker than the hash of a name.
+    private var values: [(name: String, value: JSONValue, isKnown: Bool)]
     private let path: String
     private var known: [String] = []
     private var required: [String] = []
@@ -60,17 +65,32 @@ package struct Fields {
     }
 
     /// `nil` if the value is no object.
-    fileprivate init?(_ value: JSONValue?, path: String) {
+    fileprivate init?(_ value: JSONValue, path: String) {
         guard case .object(let values) = value else { return nil }
-        self.values = values
+        self.values = values.map { ($0, $1, false) }
         self.path = path
         known.reserveCapacity(16)
     }
 
     /// A field that is `null` counts as absent, because generated clients write their empty fields so.
-    package func has(_ name: String) -> Bool { if case .null = values[name] ?? .null { false } else { true } }
+    package func has(_ name: String) -> Bool {
+        values.contains { if case .null = $0.value { false } else { $0.name == name } }
+    }
+
+    /// Notes that the object may have this field, and returns it unless it is absent.
+    private mutating func take(_ name: String) -> JSONValue? {
+        known.append(name)
+        guard let at = values.firstIndex(where: { $0.name.utf8.count == name.utf8.count && $0.name == name }) else {
+            return nil
+        }
+        values[at].isKnown = true
+        if case .null = values[at].value { return nil }
+        return values[at].value
+    }
 
     package mutating func refuse(_ name: String, _ detail: String) {
+        // Further mistakes are only counted.
+        guard errors.count < Self.shownErrors else { return errors.append(Problem.Field(detail: "")) }
         let escaped = name.prefix(64).map { $0 == "~" ? "~0" : $0 == "/" ? "~1" : String($0) }.joined()
         errors.append(Problem.Field(pointer: "\(path)/\(escaped)", detail: detail))
     }
@@ -86,17 +106,15 @@ package struct Fields {
     package mutating func value<Raw: FieldValue, Value>(
         _ name: String, _ form: @autoclosure () -> String, _ read: (Raw) -> Value?
     ) -> Value? {
-        known.append(name)
-        guard has(name) else { return nil }
-        let value = values[name].flatMap(Raw.init(json:)).flatMap(read)
+        guard let json = take(name) else { return nil }
+        let value = Raw(json: json).flatMap(read)
         if value == nil { refuse(name, "give \(form())") }
         return value
     }
 
     package mutating func object<Body: RequestBody>(_ name: String) -> Body? {
-        known.append(name)
-        guard has(name) else { return nil }
-        guard var fields = Fields(values[name], path: "\(path)/\(name)") else {
+        guard let json = take(name) else { return nil }
+        guard var fields = Fields(json, path: "\(path)/\(name)") else {
             refuse(name, "give an object")
             return nil
         }
@@ -106,9 +124,9 @@ package struct Fields {
     }
 
     fileprivate mutating func finish() -> [Problem.Field] {
-        for name in values.keys.filter({ !known.contains($0) }).sorted() {
-            // Only the first mistakes are shown, and a search for each of a thousand would take long.
-            let meant = errors.count > 20 ? nil : Spelling(String(name.prefix(64))).closest(of: known) { $0 }
+        for (number, name) in values.compactMap({ $0.isKnown ? nil : $0.name }).sorted().enumerated() {
+            // A request may have a thousand objects with a thousand wrong names, and each search takes long.
+            let meant = number > 2 || name.utf8.count > 24 ? nil : Spelling(name).closest(of: known) { $0 }
             refuse(name, "there is no such field" + (meant.map { ": did you mean '\($0)'?" } ?? ""))
         }
         return errors
@@ -117,15 +135,20 @@ package struct Fields {
 
 extension Fields {
     package mutating func text(_ name: String, _ form: TextForm) -> String? {
-        text(name, form.description, where: form.allows)
+        // An empty account is a mistake, such as a variable that is not set. It must not pay to no account.
+        if form == .account {
+            return value(name, form.description) { (text: String) in form.allows(text) ? text : nil }
+        }
+        return text(name, form.description, where: form.allows)
     }
 
     /// An empty text counts as absent, unless the field is required.
     package mutating func text(_ name: String, _ form: @autoclosure () -> String, where isAllowed: (String) -> Bool)
         -> String?
     {
-        let mayBeEmpty = !required.contains(name)
-        let text = value(name, form()) { (text: String) in text.isEmpty && mayBeEmpty || isAllowed(text) ? text : nil }
+        let text = value(name, form()) { [required] (text: String) in
+            text.isEmpty && !required.contains(name) || isAllowed(text) ? text : nil
+        }
         return text?.isEmpty == true ? nil : text
     }
 

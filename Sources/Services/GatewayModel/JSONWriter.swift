@@ -14,7 +14,7 @@ package struct JSONWriter {
     /// The JSON of one value.
     package static func bytes(_ value: some JSONWritable) -> [UInt8] {
         var json = JSONWriter()
-        json.bytes.reserveCapacity(512)
+        json.bytes.reserveCapacity(640)
         value.write(to: &json)
         return json.bytes
     }
@@ -49,9 +49,25 @@ package struct JSONWriter {
         put("\":")
     }
 
-    fileprivate mutating func put(_ text: StaticString) { text.withUTF8Buffer { bytes += $0 } }
+    fileprivate mutating func put(_ text: StaticString) {
+        if text.utf8CodeUnitCount == 1 { return bytes.append(text.utf8Start.pointee) }
+        bytes += UnsafeBufferPointer(start: text.utf8Start, count: text.utf8CodeUnitCount)
+    }
 
-    fileprivate mutating func put(number: some BinaryInteger) { bytes += String(number).utf8 }
+    /// - Parameter width: with leading zeros up to so many digits.
+    fileprivate mutating func put(_ prefix: StaticString, _ number: some BinaryInteger, width: Int = 1) {
+        put(prefix)
+        withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 20) { digits in
+            var rest = UInt64(number.magnitude)
+            var start = digits.count
+            while rest > 0 || digits.count - start < width {
+                start -= 1
+                digits[start] = UInt8(ascii: "0") + UInt8(rest % 10)
+                rest /= 10
+            }
+            bytes += UnsafeBufferPointer(rebasing: digits[start...])
+        }
+    }
 
     fileprivate mutating func put(escaping text: UnsafeBufferPointer<UInt8>) {
         var rest = text[...]
@@ -83,7 +99,7 @@ extension String: JSONWritable {
 }
 
 extension Int: JSONWritable {
-    package func write(to json: inout JSONWriter) { json.put(number: self) }
+    package func write(to json: inout JSONWriter) { json.put(self < 0 ? "-" : "", self) }
 }
 
 extension Bool: JSONWritable {
@@ -91,12 +107,22 @@ extension Bool: JSONWritable {
 }
 
 extension ParticipantID: JSONWritable {
-    package func write(to json: inout JSONWriter) { json.put(number: rawValue) }
+    package func write(to json: inout JSONWriter) { json.put("", rawValue) }
 }
 
 extension WallTime: JSONWritable {
     /// In the form of RFC 3339.
-    package func write(to json: inout JSONWriter) { "\(date)T\(timeOfDay)Z".write(to: &json) }
+    package func write(to json: inout JSONWriter) {
+        let (year, month, day) = BusinessDay(at: self, offsetMinutes: 0).civil
+        json.put("\"", year)
+        json.put("-", month, width: 2)
+        json.put("-", day, width: 2)
+        json.put("T", milliseconds / 3_600_000 % 24, width: 2)
+        json.put(":", milliseconds / 60_000 % 60, width: 2)
+        json.put(":", milliseconds / 1_000 % 60, width: 2)
+        json.put(".", milliseconds % 1_000, width: 3)
+        json.put("Z\"")
+    }
 }
 
 extension Array: JSONWritable where Element: JSONWritable {

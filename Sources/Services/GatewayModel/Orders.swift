@@ -73,8 +73,7 @@ extension PaymentID {
         guard debtor?.participant ?? transaction.debtor == transaction.debtor else {
             throw Problem(pointer: "#/debtor/participant", "the id says that the debtor is \(transaction.debtor)")
         }
-        let customer = Party(account: debtor?.account, name: debtor?.name)
-        return customer == Party() ? nil : customer
+        return debtor?.account == nil && debtor?.name == nil ? nil : Party(account: debtor?.account, name: debtor?.name)
     }
 }
 

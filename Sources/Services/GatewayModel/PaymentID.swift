@@ -48,11 +48,16 @@ package struct PaymentID: Hashable, Sendable, CustomStringConvertible {
 
     /// `nil` if the text does not have ``form``.
     package init?(_ text: String) {
-        let parts = text.utf8.split(separator: UInt8(ascii: "-"), maxSplits: 3, omittingEmptySubsequences: false)
-            .map { String(Substring($0)) }
+        var text = text
+        let parts = text.withUTF8 { bytes in
+            bytes.split(separator: UInt8(ascii: "-"), maxSplits: 3, omittingEmptySubsequences: false)
+                .map { String(decoding: UnsafeBufferPointer(rebasing: $0), as: UTF8.self) }
+        }
         // One id has one text. Otherwise a retry with a leading zero would have another message.
         guard parts.count == 4, let debtor = UInt32(parts[0]), let instructing = UInt32(parts[1]),
-            parts[0] == String(debtor), parts[1] == String(instructing), let day = BusinessDay(compactText: parts[2]),
+            parts[0] == String(debtor), parts[1] == String(instructing), let date = Int(parts[2]),
+            parts[2].utf8.count == 8,
+            let day = BusinessDay(year: date / 10_000, month: date / 100 % 100, day: date % 100),
             parts[2] == day.compactText
         else { return nil }
         self.init(

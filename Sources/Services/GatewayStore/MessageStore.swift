@@ -29,12 +29,6 @@ package struct MessageKey: Hashable, Sendable {
     fileprivate var bytes: [UInt8] { id.bytes + digest.bytes }
     /// The columns of the primary key.
     fileprivate var values: [Value] { [Value(id.day.rawValue), .bytes(id.bytes), .bytes(digest.bytes)] }
-
-    /// A sender cannot choose the first word of many digests, so the others would only cost time.
-    package func hash(into hasher: inout Hasher) {
-        hasher.combine(id.sequence)
-        hasher.combine(digest.word(0))
-    }
 }
 
 extension TransactionID {

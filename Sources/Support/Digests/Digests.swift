@@ -1,43 +1,51 @@
 import CSuanpanOpenSSL
 import SuanpanClearingModel
+import Synchronization
 
 /// A SHA-256 digest. As text it has 64 small hexadecimal digits.
 package struct Digest: Hashable, Sendable, CustomStringConvertible {
-    /// 32 bytes.
-    package let bytes: [UInt8]
+    /// The 32 bytes, without an allocation. With a SIMD4 here, Swift 6.3 corrupts the frames of async functions.
+    fileprivate var words: (UInt64, UInt64, UInt64, UInt64) = (0, 0, 0, 0)
 
     /// OpenSSL would look the algorithm up for each digest.
     private nonisolated(unsafe) static let algorithm = EVP_MD_fetch(nil, "SHA256", nil)
 
     package init(of message: [UInt8]) {
-        bytes = Array(unsafeUninitializedCapacity: 32) { digest, count in
-            let result = EVP_Digest(message, message.count, digest.baseAddress, nil, Self.algorithm, nil)
-            precondition(result == 1, "OpenSSL has no SHA-256")
-            count = 32
+        let result = withUnsafeMutableBytes(of: &words) {
+            EVP_Digest(message, message.count, $0.baseAddress, nil, Self.algorithm, nil)
         }
+        precondition(result == 1, "OpenSSL has no SHA-256")
     }
 
     /// `nil` if the text is no digest.
     package init?(hex: String) {
         guard let bytes = [UInt8](hex: hex), bytes.count == 32 else { return nil }
-        self.bytes = bytes
+        withUnsafeMutableBytes(of: &words) { $0.copyBytes(from: bytes) }
     }
 
-    fileprivate init(bytes: [UInt8]) { self.bytes = bytes }
+    fileprivate init(words: (UInt64, UInt64, UInt64, UInt64)) { self.words = words }
+
+    /// 32 bytes.
+    package var bytes: [UInt8] { withUnsafeBytes(of: words) { Array($0) } }
 
     package var description: String { bytes.hex }
 
     /// One of the four little-endian words.
     package func word(_ index: Int) -> UInt64 {
-        bytes.withUnsafeBytes { UInt64(littleEndian: $0.loadUnaligned(fromByteOffset: index * 8, as: UInt64.self)) }
+        withUnsafeBytes(of: words) { UInt64(littleEndian: $0.load(fromByteOffset: index * 8, as: UInt64.self)) }
     }
+
+    package static func == (left: Digest, right: Digest) -> Bool { left.words == right.words }
+
+    /// Nobody can find many texts with the same first word, so the other words would only cost time.
+    package func hash(into hasher: inout Hasher) { hasher.combine(words.0) }
 }
 
 extension Instruction {
     /// The digest of the business message; `nil` = there is none, and the field is zero.
     package var messageDigest: Digest? {
-        get { digest == (0, 0, 0, 0) ? nil : withUnsafeBytes(of: digest) { Digest(bytes: Array($0)) } }
-        set { digest = newValue.map { ($0.word(0), $0.word(1), $0.word(2), $0.word(3)) } ?? (0, 0, 0, 0) }
+        get { digest == (0, 0, 0, 0) ? nil : Digest(words: digest) }
+        set { digest = newValue?.words ?? (0, 0, 0, 0) }
     }
 }
 
@@ -70,7 +78,8 @@ package struct AccountKey: Sendable {
     package func token(of account: String, at participant: ParticipantID) -> UInt64 {
         var text: [UInt8] = []
         text.reserveCapacity(account.utf8.count + 11)
-        text += "\(participant):".utf8
+        text += String(participant.rawValue).utf8
+        text.append(UInt8(ascii: ":"))
         let isCard = account.hasPrefix("tok_") || account.hasPrefix("TOK_")
         for byte in account.utf8 {
             let isLetterOrDigit = byte >= 0x80 || (0x30...0x39).contains(byte) || (0x61...0x7A).contains(byte | 32)
@@ -84,8 +93,12 @@ package struct AccountKey: Sendable {
 /// HMAC-SHA-256 under one key. To set the key up costs several times as much as the code of a short text.
 private final class KeyedHMAC: Sendable {
     private nonisolated(unsafe) let context: OpaquePointer?
+    private let lock = Mutex(())
+    /// `nil` lets the context begin again with the key that it has. OpenSSL gets that right since version 3.0.3.
+    private let repeatedKey: [UInt8]?
 
     init(key: [UInt8]) {
+        repeatedKey = OpenSSL_version_num() < 0x3000_0030 ? key : nil
         let algorithm = EVP_MAC_fetch(nil, "HMAC", nil)
         defer { EVP_MAC_free(algorithm) }
         context = EVP_MAC_CTX_new(algorithm)
@@ -101,14 +114,14 @@ private final class KeyedHMAC: Sendable {
     deinit { EVP_MAC_CTX_free(context) }
 
     func code(of text: [UInt8]) -> Digest {
-        var code = [UInt8](repeating: 0, count: 32)
-        // A copy needs no lock. And before version 3.0.3, OpenSSL computes wrong codes with a context that is reused.
-        let copy = EVP_MAC_CTX_dup(context)
-        defer { EVP_MAC_CTX_free(copy) }
-        let isDone =
-            copy != nil && EVP_MAC_update(copy, text, text.count) == 1 && EVP_MAC_final(copy, &code, nil, 32) == 1
+        var code = Digest(words: (0, 0, 0, 0))
+        let isDone = lock.withLock { _ in
+            EVP_MAC_init(context, repeatedKey, repeatedKey?.count ?? 0, nil) == 1
+                && EVP_MAC_update(context, text, text.count) == 1
+                && withUnsafeMutableBytes(of: &code.words) { EVP_MAC_final(context, $0.baseAddress, nil, 32) } == 1
+        }
         precondition(isDone, "OpenSSL has no HMAC")
-        return Digest(bytes: code)
+        return code
     }
 }
 

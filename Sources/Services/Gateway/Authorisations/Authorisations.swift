@@ -35,7 +35,11 @@ final class Authorisations: GatewayPart {
             for lines in requests.parts(of: Events.eventsOfStep) where !Events.isFull(events) {
                 open.markAsShown(Array(lines), to: party)
                 for view in try await lookups.described(Array(lines), for: party) {
-                    guard var event = Event(view, for: party) else { continue }
+                    guard var event = Event(view, for: party) else {
+                        // Its message is missing, so it is declined or times out. It must not end each poll at once.
+                        open.remove([view.record])
+                        continue
+                    }
                     if let agents { event.addISO20022(for: party, agents, calendar, isLost: false) }
                     events.append(JSONWriter.bytes(event))
                 }
@@ -56,17 +60,18 @@ final class Authorisations: GatewayPart {
     /// that the sender has cancelled a payment, or that a shard has lost it.
     func dropEndedRequests() async {
         while (try? await Task.sleep(for: .milliseconds(500))) != nil {
-            for (party, requests) in open.requests(knownBefore: .now - .seconds(1)) {
-                guard let client = members[party]?.client else {
-                    open.remove(requests)
-                    continue
-                }
-                for part in requests.parts(of: 100) where !Task.isCancelled {
-                    open.remove(await ended(among: Array(part), with: client))
-                    // Thousands of requests may wait for customers. Their look-ups must leave time for payments.
-                    try? await Task.sleep(for: .microseconds(500 * part.count))
-                }
-            }
+            let old = Array(open.requests(knownBefore: .now - .seconds(1))).filter { !$0.value.isEmpty }
+            _ = await old.concurrentResults { await self.dropEnded(among: $0.value, to: $0.key) }
+        }
+    }
+
+    private func dropEnded(among requests: [Instruction], to party: ParticipantID) async {
+        guard let client = members[party]?.client else { return open.remove(requests) }
+        for (number, part) in requests.shuffled().parts(of: 100).enumerated() {
+            let ended = await ended(among: Array(part), with: client)
+            open.remove(ended)
+            // Thousands of requests may wait for their customers. Then each round looks up a sample.
+            if number >= 4, ended.count < 10 { return }
         }
     }
 
@@ -86,7 +91,7 @@ final class Authorisations: GatewayPart {
 
     /// `PUT /v1/payments/{id}/authorisation`
     func respond(_ call: Call) async throws -> HTTPResponse {
-        try await HTTPResponse(respond([call.item(AuthorisationResponse.self)], for: call, wait: call.wait())[0].get())
+        try await HTTPResponse(only: respond(call.item(AuthorisationResponse.self), for: call, wait: call.wait()))
     }
 
     /// `POST /v1/authorisations`

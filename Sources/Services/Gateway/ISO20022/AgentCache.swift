@@ -11,16 +11,14 @@ actor AgentCache {
 
     private var last: (agents: AgentDirectory, began: ContinuousClock.Instant)?
     private var reading: Task<Void, any Error>?
+    private var isDown = false
 
-    /// - Parameters:
-    ///   - tolerance: how much older than this call a copy may be that is not enough.
-    ///   - isEnough: whether a copy has all that the caller needs.
+    /// - Parameter isEnough: whether a copy has all that the caller needs. If not, the result is newer than this call.
     func agents(
-        of gateway: any GatewayPart, tolerance: Duration = .zero,
-        isEnough: @Sendable (AgentDirectory) -> Bool = { _ in true }
+        of gateway: any GatewayPart, isEnough: @Sendable (AgentDirectory) -> Bool = { _ in true }
     ) async throws -> AgentDirectory {
         let start = ContinuousClock.now
-        if let last, start < last.began + tolerance || isEnough(last.agents) {
+        if let last, isEnough(last.agents) {
             if start > last.began + Self.lifetime { read(gateway) }
             return last.agents
         }
@@ -28,6 +26,15 @@ actor AgentCache {
             try await read(gateway).value
             if let last, last.began >= start || isEnough(last.agents) { return last.agents }
         }
+    }
+
+    /// Makes the copy at most a second old, unless it knows all these agents, or the directory is down.
+    func refresh(of gateway: any GatewayPart, unlessItKnows agents: [Agent]) async {
+        guard let last, last.began + .seconds(1) < .now,
+            agents.contains(where: { last.agents.participants($0).isEmpty })
+        else { return }
+        let task = read(gateway)
+        if !isDown { isDown = (try? await task.value) == nil }
     }
 
     @discardableResult
@@ -45,6 +52,7 @@ actor AgentCache {
                     .currency
             }
             last = (agents, began)
+            isDown = false
         }
         reading = task
         return task

@@ -61,9 +61,7 @@ struct ISO20022Requests: GatewayPart {
     {
         // A customer's bank is often no participant. But it may have become one a moment ago.
         let banks = transfers.flatMap { [$0.debtorAgent, $0.creditorAgent] }.compactMap { $0 }
-        _ = try await agentCache.agents(of: self, tolerance: .seconds(1)) { agents in
-            banks.allSatisfy { !agents.participants($0).isEmpty }
-        }
+        await agentCache.refresh(of: self, unlessItKnows: banks)
         let agents = try await agentCache.agents(of: self) { agents in
             transfers.allSatisfy { transfer in
                 [transfer.sender, transfer.receiver].allSatisfy { !agents.participants($0).isEmpty }

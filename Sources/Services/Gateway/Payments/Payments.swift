@@ -4,16 +4,24 @@ import SuanpanGatewayModel
 import SuanpanHTTP
 
 /// The sender's side of payments in JSON.
-struct Payments: GatewayPart {
+final class Payments: GatewayPart {
     let context: GatewayContext
     let lookups: Lookups
     let submitter: Submitter
     let notices: Notices
     let bills: Bills
 
+    init(context: GatewayContext, lookups: Lookups, submitter: Submitter, notices: Notices, bills: Bills) {
+        self.context = context
+        self.lookups = lookups
+        self.submitter = submitter
+        self.notices = notices
+        self.bills = bills
+    }
+
     /// `PUT /v1/payments/{id}`
     func pay(_ call: Call) async throws -> HTTPResponse {
-        try await HTTPResponse(pay([call.item(PaymentOrder.self)], for: call, wait: call.wait())[0].get())
+        try await HTTPResponse(only: pay(call.item(PaymentOrder.self), for: call, wait: call.wait()))
     }
 
     /// `POST /v1/payments`
@@ -31,6 +39,26 @@ struct Payments: GatewayPart {
     private func pay(_ items: [BulkRequest.Item<PaymentOrder>], for call: Call, wait: Duration) async -> [PaymentResult]
     {
         var results = [PaymentResult](awaiting: items.count)
+        let (direct, indirect) = check(items, for: call, refusingIn: &results)
+        if indirect.values.isEmpty {
+            results.place(await submitter.submit(direct.values, wait: wait), at: direct.positions)
+            return results
+        }
+        await withTaskGroup { [self] group in
+            group.addTask { (await self.submitter.submit(direct.values, wait: wait), direct.positions) }
+            group.addTask { (await self.pay(indirect.values, until: .now + wait), indirect.positions) }
+            for await (part, positions) in group { results.place(part, at: positions) }
+        }
+        return results
+    }
+
+    /// Checks the caller and the order of each item. Inlined, its large values would be allocated for each task.
+    @inline(never)
+    private func check(
+        _ items: [BulkRequest.Item<PaymentOrder>], for call: Call, refusingIn results: inout [PaymentResult]
+    )
+        -> (direct: Positioned<Submission>, indirect: Positioned<IndirectOrder>)
+    {
         var direct = Positioned<Submission>()
         var indirect = Positioned<IndirectOrder>()
         for (position, item) in items.enumerated() {
@@ -47,27 +75,52 @@ struct Payments: GatewayPart {
                 results[position] = .failure(Problem(error))
             }
         }
-        if indirect.values.isEmpty {
-            results.place(await submitter.submit(direct.values, wait: wait), at: direct.positions)
-        } else {
-            let orders = indirect.values
-            async let others = pay(orders, until: .now + wait)
-            results.place(await submitter.submit(direct.values, wait: wait), at: direct.positions)
-            results.place(await others, at: indirect.positions)
+        return (direct, indirect)
+    }
+
+    /// Each order is submitted alone, because its claim may wait for the outcome of another. Only some are on their way
+    /// at once, so they wait for their authorisers afterwards, all together.
+    private func pay(_ orders: [IndirectOrder], until end: ContinuousClock.Instant) async -> [PaymentResult] {
+        let tries = await orders.concurrentResults(startingBefore: end + reader.timeout) { [self] one in
+            let wait = max(end - .now, .zero)
+            var submission =
+                one.order.creditor == nil
+                ? try await bills.submission(one.id, toMerchant: one.order, with: one.client, wait: wait)
+                : try one.order.submission(one.id, key: key)
+            submission = try await keepingTokens(submission, with: one.client)
+            return (
+                submission, try await submit(submission, with: one.client, wait: orders.count == 1 ? end - .now : .zero)
+            )
+        }
+        var results = tries.map { $0.map(\.1).mapError(Problem.init) }
+        guard orders.count > 1, .now < end else { return results }
+        var open = Positioned<Submission>()
+        for case (let position, .success(let (submission, view))) in tries.enumerated() where !view.isFinal {
+            open.append(submission, at: position)
+        }
+        let again = await submitter.submit(open.values, wait: end - .now)
+        for (index, view) in again.payments(where: { $0.decision != nil }) {
+            results[open.positions[index]] = .success(view)
         }
         return results
     }
 
-    /// Each order goes its way alone, because its claim may wait for the outcome of another.
-    private func pay(_ orders: [IndirectOrder], until end: ContinuousClock.Instant) async -> [PaymentResult] {
-        await orders.concurrentResults(startingBefore: end + reader.timeout) { one in
-            let submission =
-                one.order.creditor == nil
-                ? try await bills.submission(
-                    one.id, toMerchant: one.order, with: one.client, wait: max(end - .now, .zero))
-                : try one.order.submission(one.id, key: key)
-            return try await submit(submission, with: one.client, wait: end - .now)
-        }.map { $0.mapError(Problem.init) }
+    /// A payment of the client protocol may have the tokens of accounts that no message names. The payment that resumes
+    /// it keeps each of them, unless it names an account or another participant. Otherwise it could pass a block.
+    private func keepingTokens(_ submission: Submission, with client: SuanpanClient) async throws -> Submission {
+        var record = submission.record
+        guard let id = submission.message.resumes, !record.paysBill else { return submission }
+        guard let status = try await client.payment(id.transaction), let failed = status.instruction,
+            failed.product == .payment
+        else { return submission }
+        let named = try await lookups.views(of: [PaymentNotification(status.decision, failed)])[0].message
+        if record.debtorAccount == 0, record.id.debtor == failed.id.debtor, named?.debtor?.account == nil {
+            record.debtorAccount = failed.debtorAccount
+        }
+        if record.creditorAccount == 0, record.creditor == failed.creditor, named?.creditor?.account == nil {
+            record.creditorAccount = failed.creditorAccount
+        }
+        return try Submission(record, submission.message, key: key)
     }
 
     /// `PUT /v1/agreements/{id}`

@@ -19,6 +19,8 @@ final class Submitter: GatewayPart {
         let shard: ShardID
         let day: BusinessDay
         let seconds: Int64
+
+        func hash(into hasher: inout Hasher) { hasher.combine(UInt64(sender.rawValue) << 16 | UInt64(shard.rawValue)) }
     }
 
     /// What has become of a submission in its group.
@@ -53,10 +55,20 @@ final class Submitter: GatewayPart {
     /// - Returns: one result for each submission. A problem says that this call has not sent or changed anything.
     func submit(_ submissions: [Submission], wait: Duration) async -> [PaymentResult] {
         let end = ContinuousClock.now + wait
+        var results = [PaymentResult](awaiting: submissions.count)
+        let parts = parts(of: submissions, wait: wait, refusingIn: &results)
+        await results.place(parts) { await self.submit($1, in: $0, until: end) }
+        return results
+    }
+
+    /// Inlined, its large values would be allocated for each task. The same holds for ``results(of:after:)``.
+    @inline(never)
+    private func parts(of submissions: [Submission], wait: Duration, refusingIn results: inout [PaymentResult])
+        -> [Group: Positioned<Submission>]
+    {
         let days = messageDays
         let slots = reader.topology.slots
         let tenant = Tenant.current
-        var results = [PaymentResult](awaiting: submissions.count)
         var parts: [Group: Positioned<Submission>] = [:]
         for (position, submission) in submissions.enumerated() {
             let id = submission.record.id
@@ -75,8 +87,7 @@ final class Submitter: GatewayPart {
                 parts[group, default: Positioned()].append(submission, at: position)
             }
         }
-        await results.place(parts) { await self.submit($1, in: $0, until: end) }
-        return results
+        return parts
     }
 
     private func submit(_ submissions: [Submission], in group: Group, until end: ContinuousClock.Instant) async
@@ -92,7 +103,14 @@ final class Submitter: GatewayPart {
             var sent = (try? await client.submit(records, within: max(end - .now, Self.shortestWait)))?[...] ?? []
             return all.map { $0.objection.map { .objected($0) } ?? .sent(sent.popFirst()?.result ?? .unknown) }
         }
-        var results = await results(of: submissions, after: replies, with: client)
+        let first = results(of: submissions, after: replies)
+        var results = first.results
+        if first.areComplete { return results }
+        let earlier = await first.doubtful.values.concurrentResults(startingBefore: .now + client.timeout) {
+            let line = try await self.earlierTry(of: $0, with: client)
+            return PaymentView(line.payment, line.decision, message: $0.message)
+        }
+        results.place(earlier.map { $0.mapError(Problem.init) }, at: first.doubtful.positions)
         await awaitAuthorisers(of: &results, with: client, until: end)
         await rememberProducts(among: &results, with: client)
         await lookups.describe(&results, for: group.sender)
@@ -114,15 +132,19 @@ final class Submitter: GatewayPart {
         return (checked, nil)
     }
 
-    private func results(of submissions: [Submission], after replies: [FirstReply], with client: SuanpanClient) async
-        -> [PaymentResult]
+    /// - Returns: also the submissions whose ids must be looked up, and whether all are plain, accepted payments.
+    @inline(never)
+    private func results(of submissions: [Submission], after replies: [FirstReply])
+        -> (results: [PaymentResult], doubtful: Positioned<Submission>, areComplete: Bool)
     {
         var results = [PaymentResult](awaiting: submissions.count)
-        // The record that has each of these ids must be looked up.
         var doubtful = Positioned<Submission>()
+        var complete = 0
         for (position, var submission) in submissions.enumerated() {
             switch replies[position] {
-            case .sent(.decided(let decision)): results[position] = .success(PaymentView(submission, decision))
+            case .sent(.decided(let decision)):
+                results[position] = .success(PaymentView(submission, decision))
+                if decision.outcome == .accepted, submission.record.product == .payment { complete += 1 }
             case .sent(.unknown): results[position] = .success(PaymentView(submission, nil))
             case .sent(.refused(let code)): results[position] = .failure(Problem(ClientError.refused(Refusal(code))))
             case .sent(.expired): results[position] = .failure(.dayExpired)
@@ -133,13 +155,7 @@ final class Submitter: GatewayPart {
                 doubtful.append(submission, at: position)
             }
         }
-        guard !doubtful.values.isEmpty else { return results }
-        let earlier = await doubtful.values.concurrentResults(startingBefore: .now + client.timeout) {
-            let line = try await self.earlierTry(of: $0, with: client)
-            return PaymentView(line.payment, line.decision, message: $0.message)
-        }
-        results.place(earlier.map { $0.mapError(Problem.init) }, at: doubtful.positions)
-        return results
+        return (results, doubtful, complete == results.count)
     }
 
     /// Lets a caller find its accepted signings and refunds in its very next request.

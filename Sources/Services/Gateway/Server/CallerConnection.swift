@@ -15,6 +15,7 @@ final class CallerConnection {
         let isPoll: Bool
         /// The name of the list in the body, if the route takes many items.
         let list: String?
+        let rate: RequestRate
         let start: NIODeadline
         var held: [(quota: Quota, count: Int)] = []
         var task: Task<Void, Never>?
@@ -95,10 +96,11 @@ final class CallerConnection {
             route: isHealth ? GatewayListener.healthRoute : match?.key ?? "other",
             isRead: head.method == .GET || kind == .statement,
             isBulk: kind == .statement || kind == .batch || kind == .usual && min(length, limit) > 64 << 10,
-            isPoll: kind == .poll, list: match?.route.list, start: .now())
+            isPoll: kind == .poll || kind == .authorisation && head.method == .GET, list: match?.route.list,
+            rate: kind == .authorisation ? listener.authorisationRate : listener.rate, start: .now())
         open = request
         try count()
-        try listener.rate.take(for: caller, now: request.start)
+        try request.rate.take(for: caller, now: request.start)
         try take(1, of: listener.requests)
         if request.isBulk { try take(1, of: listener.bulkRequests) }
         // A longer body gets 413, and is never kept.
@@ -118,13 +120,14 @@ final class CallerConnection {
         case .success where open?.route == GatewayListener.healthRoute:
             send(listener.health, on: connection)
         case .success(let request):
-            if let list = open?.list, let bulk = try? BulkRequest(Array(buffer: request.body), list: list) {
-                listener.rate.charge(bulk.count - 1, to: caller)
-            }
+            let list = open?.list
             let bound = NIOLoopBound(self, eventLoop: channel.eventLoop)
             let lane = listener.lane(of: caller, isBulk: open?.isBulk == true)
             open?.task = lane.start {
                 [respond = listener.service.respond, faults = listener.service.faults, authority] in
+                if let list, let count = try? BulkRequest(Array(buffer: request.body), list: list).count {
+                    bound.eventLoop.execute { bound.value.charge(items: count) }
+                }
                 let response = await respond(request, authority)
                 if response.nextPart != nil { await connection.stream(response) }
                 let fault = faults?.fault(of: response, to: request)
@@ -133,6 +136,8 @@ final class CallerConnection {
             if listener.isStopping { drain() }
         }
     }
+
+    private func charge(items count: Int) { open?.rate.charge(count - 1, to: caller) }
 
     private func deliver(_ response: HTTPResponse, with fault: ResponseFault?, on connection: HTTPConnection) {
         switch fault {

@@ -22,7 +22,7 @@ final class GatewayListener {
     let tls: TLSContext
     let buffers = TLSBuffers()
     let connections, requests, bulkRequests, bytes: Quota
-    var rate: RequestRate
+    let rate, authorisationRate: RequestRate
     var responses: [ResponseKind: Int] = [:]
     var latency = DurationHistogram()
     /// Why each check has failed the last time; `nil` if it has passed.
@@ -58,6 +58,7 @@ final class GatewayListener {
         bulkRequests = Quota("bulk_requests", limits.bulkRequests)
         bytes = Quota("body_bytes", limits.bytes)
         rate = RequestRate(perSecond: limits.requestsPerSecond)
+        authorisationRate = RequestRate(perSecond: limits.requestsPerSecond)
     }
 
     // MARK: Connections
@@ -92,7 +93,7 @@ final class GatewayListener {
     }
 
     private func sendPaced(of caller: Caller) {
-        for _ in 1...8 {
+        for _ in 1...16 {
             let send = paced[caller]?.popFirst()
             send?()
         }

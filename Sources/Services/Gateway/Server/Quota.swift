@@ -84,13 +84,13 @@ final class ItemQuota: Sendable {
 }
 
 /// A token bucket for each caller.
-struct RequestRate {
+final class RequestRate {
     let perSecond: Double
     private var buckets: [Caller: (tokens: Double, time: NIODeadline)] = [:]
 
     init(perSecond: Double) { self.perSecond = perSecond }
 
-    mutating func take(for caller: Caller, now: NIODeadline) throws(HTTPError) {
+    func take(for caller: Caller, now: NIODeadline) throws(HTTPError) {
         let last = buckets[caller] ?? (perSecond, now)
         let tokens = min(perSecond, last.tokens + Double((now - last.time).nanoseconds) / 1e9 * perSecond)
         guard tokens >= 1 else {
@@ -102,5 +102,5 @@ struct RequestRate {
     }
 
     /// Counts the further items of a request that was admitted as one. The caller's next requests pay the debt.
-    mutating func charge(_ count: Int, to caller: Caller) { buckets[caller]?.tokens -= Double(count) }
+    func charge(_ count: Int, to caller: Caller) { buckets[caller]?.tokens -= Double(count) }
 }
