@@ -32,6 +32,7 @@ let sources: [Target] = [
     systemLibrary("Support/CJansson", pkgConfig: "jansson", apt: "libjansson-dev"),
     systemLibrary("Support/CLibPQ", pkgConfig: "libpq", apt: "libpq-dev"),
     systemLibrary("Support/CLibXML2", pkgConfig: "libxml-2.0", apt: "libxml2-dev"),
+    systemLibrary("Support/CMalloc"),
     systemLibrary("Support/COpenSSL", pkgConfig: "openssl", apt: "libssl-dev"),
     cLibrary("Support/CPlatform"),
     systemLibrary("Support/CQREncode", pkgConfig: "libqrencode", apt: "libqrencode-dev"),
@@ -98,9 +99,9 @@ let sources: [Target] = [
         "Files", "Growth", "HTTP", "ISO20022", "Meters", "Settlement", "SuanpanClient", "TLS", "Text", "Wire",
         "Workspace", "AsyncAlgorithms", "SystemPackage"),
     coldLibrary(
-        "Operations/GatewayProcess", imports: "Cards", "ClearingModel", "CommandSupport", "Configuration", "FX",
-        "Faults", "Files", "Gateway", "GatewayStore", "HTTP", "ISO20022", "SQL", "Service", "SuanpanClient", "TLS",
-        "Text", "Workspace", "Logging", "ServiceLifecycle"),
+        "Operations/GatewayProcess", imports: "CMalloc", "Cards", "ClearingModel", "CommandSupport", "Configuration",
+        "FX", "Faults", "Files", "Gateway", "GatewayStore", "HTTP", "ISO20022", "SQL", "Service", "SuanpanClient",
+        "TLS", "Text", "Workspace", "Logging", "ServiceLifecycle"),
 
     // Independent checks of the core.
     library("Verification/Audit", imports: "CChecksum", "ClearingModel", "Text"),

@@ -121,6 +121,19 @@ struct ServerTests {
         }
     }
 
+    @Test func onlyTheCompleteBodiesOfBulkRequestsCountAsWork() async throws {
+        try await RunningServer.run(limits: { $0.bulkBytes.each = 100_000 }) { server in
+            defer { server.state.withLock { $0.holds = false } }
+            let body = String(repeating: "x", count: 70_000)
+            _ = try await server.connect(as: 7, sending: request("POST /", "Content-Length: 70000"))
+            _ = try await server.connect(as: 7, sending: request("POST /?hold", body: body))
+            try await server.awaitHolding(1)
+            try await server.connect(as: 7, sending: request("POST /", body: body)).awaitText("'bulk_bytes'")
+            try await server.connect(as: 7, sending: request("POST /v1/authorisations", body: body)).awaitText(" 200 ")
+            try await server.connect(as: 8, sending: request("POST /", body: body)).awaitText(" 200 ")
+        }
+    }
+
     @Test func nobodyGetsMoreThanStaysFree() async throws {
         try await RunningServer.run(limits: { $0.requests.all = 3 }) { server in
             for (participant, status) in [(7, 0), (7, 429), (8, 0), (9, 503)] as [(UInt32, Int)] {

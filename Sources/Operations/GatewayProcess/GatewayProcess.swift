@@ -1,3 +1,4 @@
+import CSuanpanMalloc
 import Glibc
 import Logging
 import ServiceLifecycle
@@ -39,6 +40,7 @@ package struct GatewayProcess: Sendable {
     ///
     /// - Parameter ready: gets the gateway's address when it listens.
     package func run(ready: @escaping @Sendable (String) -> Void) async throws {
+        suanpan_share_arenas()
         // A gateway's own machine has no cluster.json.
         guard FileStore.exists(workspace.topologyFile) else { throw Failure.noCluster(workspace: workspace.root) }
         if try workspace.gatewayFile().participants.isEmpty {

@@ -16,6 +16,8 @@ final class Batches: GatewayPart {
     let submitter: Submitter
     /// The participants of the callers whose batches are running.
     private let uploading = Mutex<Set<ParticipantID>>([])
+    /// A full batch takes 30 MB, however short its rows are.
+    let turns = Turns(mostCallers: 3)
 
     init(context: GatewayContext, submitter: Submitter) {
         self.context = context
@@ -72,10 +74,6 @@ final class Batches: GatewayPart {
     /// `POST /v1/batches`
     func pay(_ call: Call) async throws -> HTTPResponse {
         let debtor = try call.participant(call.query("participant"))
-        let isPreview = try call.choice("preview", of: ["false", "true"]) == "true"
-        let format = try call.choice("format", of: ["csv", "rejected", "json"])
-        let confirmed = try call.number("confirm", in: 0...Batch.maximumRows) ?? 0
-        let wait = try call.wait()
         let parties = call.parties
         try uploading.withLock {
             guard $0.isDisjoint(with: parties) else {
@@ -84,7 +82,14 @@ final class Batches: GatewayPart {
             $0.formUnion(parties)
         }
         defer { uploading.withLock { $0.subtract(parties) } }
+        return try await turns.run(for: call.holder) { try await pay(call, as: debtor) }
+    }
 
+    private func pay(_ call: Call, as debtor: ParticipantID) async throws -> HTTPResponse {
+        let isPreview = try call.choice("preview", of: ["false", "true"]) == "true"
+        let format = try call.choice("format", of: ["csv", "rejected", "json"])
+        let confirmed = try call.number("confirm", in: 0...Batch.maximumRows) ?? 0
+        let wait = try call.wait()
         let client = try call.member(debtor).client
         let batch = try await read(batch: Array(call.request.body.readableBytesView), of: debtor, with: client)
         guard let open = try await client.openDays(of: client.topology.slots.home(of: debtor)) else {

@@ -120,6 +120,13 @@ final class CallerConnection {
         case .success where open?.route == GatewayListener.healthRoute:
             send(listener.health, on: connection)
         case .success(let request):
+            do {
+                // Only a complete body counts here, so that a slow upload keeps nobody out.
+                let length = min(request.body.readableBytes, listener.bulkBytes.limit.each)
+                if open?.isBulk == true, length > 0 { try take(length, of: listener.bulkBytes) }
+            } catch {
+                return send(HTTPResponse(error, route: open?.route), on: connection)
+            }
             let list = open?.list
             let bound = NIOLoopBound(self, eventLoop: channel.eventLoop)
             let lane = listener.lane(of: caller, isBulk: open?.isBulk == true)

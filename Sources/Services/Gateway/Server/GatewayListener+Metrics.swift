@@ -27,7 +27,9 @@ extension GatewayListener {
                 "suanpan_gateway_limit_fill_ratio",
                 "Utilisation of a limit of the gateway. At 1, the heaviest caller gets no more.", by: ["limit"]
             ) { listener, page in
-                for quota in [listener.connections, listener.requests, listener.bulkRequests, listener.bytes] {
+                for quota in [
+                    listener.connections, listener.requests, listener.bulkRequests, listener.bytes, listener.bulkBytes,
+                ] {
                     page.add(quota.fill, quota.name)
                 }
                 for (name, fill) in listener.service.fills() { page.add(fill, name) }

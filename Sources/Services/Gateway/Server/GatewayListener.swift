@@ -21,7 +21,7 @@ final class GatewayListener {
     let cluster: ClusterID
     let tls: TLSContext
     let buffers = TLSBuffers()
-    let connections, requests, bulkRequests, bytes: Quota
+    let connections, requests, bulkRequests, bytes, bulkBytes: Quota
     let rate, authorisationRate: RequestRate
     var responses: [ResponseKind: Int] = [:]
     var latency = DurationHistogram()
@@ -57,6 +57,7 @@ final class GatewayListener {
         requests = Quota("requests", limits.requests)
         bulkRequests = Quota("bulk_requests", limits.bulkRequests)
         bytes = Quota("body_bytes", limits.bytes)
+        bulkBytes = Quota("bulk_bytes", limits.bulkBytes)
         rate = RequestRate(perSecond: limits.requestsPerSecond)
         authorisationRate = RequestRate(perSecond: limits.requestsPerSecond)
     }

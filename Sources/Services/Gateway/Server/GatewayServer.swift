@@ -81,6 +81,7 @@ package final class GatewayServer: Sendable {
         let socket = try await bind(host, port) { try listener.value.accept($0) }
         await withDiscardingTaskGroup { group in
             group.addTask { await self.service.follow() }
+            group.addTask { await Self.returnFreedMemory() }
             for check in GatewayService.Check.allCases {
                 // The members may be thousands, and the start does not wait for them.
                 if check != .members { await run(check, for: listener) }
@@ -96,6 +97,14 @@ package final class GatewayServer: Sendable {
             socket.close(promise: nil)
             await stop(listener)
             group.cancelAll()
+        }
+    }
+
+    /// Gives the system back what a flood of large requests has freed, until the task is cancelled.
+    private static func returnFreedMemory() async {
+        while (try? await Task.sleep(for: .milliseconds(500))) != nil {
+            guard suanpan_resident_bytes() > 180 << 20 else { continue }
+            try? await NIOThreadPool.singleton.runIfActive { suanpan_return_freed_memory() }
         }
     }
 

@@ -39,7 +39,7 @@ package struct GatewayService: Sendable {
             [
                 "event_pages": gateway.events.pages.fill, "transactions": gateway.context.transactions.fill,
                 "authorisation_pages": gateway.authorisations.pages.fill,
-                "authorisations": gateway.authorisations.quota.fill,
+                "authorisations": gateway.authorisations.quota.fill, "batches": gateway.batches.turns.fill,
             ]
         }
         inboxLag = { gateway.feeds.inboxLag }

@@ -11,7 +11,10 @@ package struct GatewayLimits: Sendable {
     /// Batches and statements. Each may be thousands of records for the nodes.
     package var bulkRequests = (each: 4, all: 16)
     /// The bytes in the bodies of open requests, and in long responses that are not sent yet.
-    package var bytes = (each: 32 << 20, all: 128 << 20)
+    package var bytes = (each: 32 << 20, all: 64 << 20)
+    /// The bodies of the bulk requests that are being worked on, which takes about ten times their size in memory. A
+    /// longer body counts as the whole limit of its caller.
+    package var bulkBytes = (each: 4 << 20, all: 10 << 20)
     /// The rate limit of each caller. After a pause of a second, a caller may send this many requests at once.
     package var requestsPerSecond = 20_000.0
     /// Connections that count for no caller yet.

@@ -13,12 +13,14 @@ final class Turns: Sendable {
         var working = 0
     }
 
-    private static let mostCallers = 8
     private static let longestWait = Duration.seconds(10)
     private let state = Mutex(State())
+    private let mostCallers: Int
+
+    init(mostCallers: Int = 8) { self.mostCallers = mostCallers }
 
     /// At 1, a further caller must wait.
-    var fill: Double { Double(state.withLock { $0.working }) / Double(Self.mostCallers) }
+    var fill: Double { Double(state.withLock { $0.working }) / Double(mostCallers) }
 
     /// - Throws: `tooManyRequests` if the turn comes late.
     func run<Reply>(for caller: Caller, _ work: () async throws -> Reply) async throws -> Reply {
@@ -39,14 +41,16 @@ final class Turns: Sendable {
                 }
             }
         }
-        guard .now < end else { throw Problem(.tooManyRequests, "too many requests of yours wait: send fewer at once") }
+        guard .now < end else {
+            throw Problem(.tooManyRequests, "too many such requests wait: send this one again later")
+        }
         return try await work()
     }
 
     private func change(_ body: (inout State) -> Void) {
         let next = state.withLock { state -> CheckedContinuation<Void, Never>? in
             body(&state)
-            guard state.working < Self.mostCallers, let caller = state.order.popFirst() else { return nil }
+            guard state.working < mostCallers, let caller = state.order.popFirst() else { return nil }
             state.working += 1
             return state.waiting[caller]?.popFirst()
         }
