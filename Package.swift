@@ -167,7 +167,7 @@ let tests: [Target] = [
     test("ClearingModelTests", imports: "ClearingModel"),
     test("ClientTests", imports: "ClearingModel", "ClientCore", "TestKit", "Wire"),
     test(
-        "ClusterTests", imports: "COpenSSL", "ClearingModel", "Codes", "CommandSupport", "Digests", "Engine", "Meters",
+        "ClusterTests", imports: "COpenSSL", "ClearingModel", "Codes", "CommandSupport", "Engine", "Meters",
         "Node", "SuanpanClient", "TLS", "TestKit", "Text", "ToolTestKit", "Wire", "NIOCore", "Yams"),
     test("CodesTests", imports: "ClearingModel", "Codes", "Text"),
     test(

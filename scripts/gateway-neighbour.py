@@ -46,13 +46,10 @@ def message():
     return f"PUT /v1/messages/{name}/{hashlib.sha256(body).hexdigest()}", body
 
 
-def payments(text):
-    customer = {"account": "1", "name": text[:140]}
-    items = [order(id=f"{OWN}-{reference}", text=text, debtor=customer, creditor={"participant": 3002, **customer})
-             for reference in new(1_000)]
-    return "POST /v1/payments", b'{"payments": [%s]}' % b",".join(items)
-
-
+CUSTOMER = {"account": "1", "name": "x" * 140}
+PAYMENTS = b'{"payments": [%s]}' % b",".join(
+    order(id=f"{OWN}-@-{number}", text="x" * 420, debtor=CUSTOMER, creditor={"participant": 3002, **CUSTOMER})
+    for number in range(1_000))
 MISTAKES = json.dumps({"payments": [{"id": f"{OWN}-1"} | {f"k{number}": {} for number in range(160)}] * 1_000}).encode()
 APPROVALS = json.dumps({"responses": [{"id": f"{OWN}-{number}", "approved": True} for number in range(1_000)]}).encode()
 PAYMENT = order(creditor={"participant": 3002})
@@ -79,7 +76,7 @@ FLOODS = {
     "quote": lambda: ("POST /v1/quotes", json.dumps({f"k{number}": 1 for number in range(1_300)}).encode()),
     "exchange": lambda: (f"GET /v1/exchanges/{OWN}-1", b""),
     "payment": lambda: (f"PUT /v1/payments/{OWN}-{new()[0]}", PAYMENT),
-    "payments, 1,000 each": lambda: payments("x" * 420),
+    "payments, 1,000 each": lambda: ("POST /v1/payments", PAYMENTS.replace(b"@", new()[0].encode())),
     "payments, all wrong": lambda: ("POST /v1/payments", MISTAKES),
     "approvals, 1,000 each": lambda: ("POST /v1/authorisations", APPROVALS),
     "cancellation": lambda: (f"PUT /v1/payments/{OWN}-{new()[0]}/cancellation", b""),
