@@ -111,7 +111,7 @@ package struct Message: Hashable, Sendable {
     /// The canonical form: JSON with sorted keys and without whitespace, as in RFC 8785.
     package var bytes: [UInt8] { JSONWriter.bytes(self) }
 
-    /// Reads the message of a record. `nil` = the bytes have another digest, or fail ``checked(against:key:providers:)``.
+    /// Reads the message of a record. `nil` = the bytes have another digest, or do not fit the record.
     package init?(bytes: [UInt8], of record: Instruction, key: AccountKey, providers: [ParticipantID] = []) {
         guard Digest(of: bytes) == record.messageDigest,
             let message = try? Message(json: bytes).checked(against: record, key: key, providers: providers)

@@ -6,7 +6,7 @@ import SuanpanText
 
 /// What a payment must pass before it is submitted.
 extension Submitter {
-    /// Adds an objection to each debit that its agreement does not allow. So only an earlier try can give it an outcome.
+    /// Adds an objection to each debit that its agreement forbids. So only an earlier try can give it an outcome.
     func checkingAgreements(of submissions: [Submission]) async -> [Submission] {
         let debits = submissions.indices.compactMap { at in submissions[at].record.usedAgreement.map { (at, $0) } }
         if debits.isEmpty { return submissions }
