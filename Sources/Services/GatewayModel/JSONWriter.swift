@@ -1,7 +1,7 @@
 import SuanpanClearingModel
 import SuanpanText
 
-/// A value that writes its JSON itself. For what is written for each payment, `Encodable` would cost ten times as much.
+/// A value that writes its JSON itself. `Encodable` is too slow for what is written for each payment.
 package protocol JSONWritable {
     func write(to json: inout JSONWriter)
 }

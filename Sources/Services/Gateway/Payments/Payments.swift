@@ -52,7 +52,9 @@ final class Payments: GatewayPart {
         return results
     }
 
-    /// Checks the caller and the order of each item. Inlined, its large values would be allocated for each task.
+    /// Checks the caller and the order of each item.
+    ///
+    /// It is not inlined, because an async function would allocate its large local values for each request.
     @inline(never)
     private func check(
         _ items: [BulkRequest.Item<PaymentOrder>], for call: Call, refusingIn results: inout [PaymentResult]
@@ -79,7 +81,7 @@ final class Payments: GatewayPart {
     }
 
     /// Each order is submitted alone, because its claim may wait for the outcome of another. Only some are on their way
-    /// at once, so they wait for their authorisers afterwards, all together.
+    /// at once, so none waits for its authoriser there. A second, common submit of the open ones does that.
     private func pay(_ orders: [IndirectOrder], until end: ContinuousClock.Instant) async -> [PaymentResult] {
         let tries = await orders.concurrentResults(startingBefore: end + reader.timeout) { [self] one in
             let wait = max(end - .now, .zero)

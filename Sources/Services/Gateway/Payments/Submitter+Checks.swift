@@ -41,6 +41,7 @@ extension Submitter {
                 case .needsClaim: "this payment was for a bill: give its 'code' again"
                 case .notFailed: "this payment has not failed: it is accepted, pending or unknown"
                 case .dayOver: "the business day of this payment is over: begin a new purchase"
+                // `suanpan payment resume` reads the other payment's id from the first word of this text.
                 case .replaced(let other):
                     "\(other?.description ?? "another payment") has replaced it already: look at that one"
                 }

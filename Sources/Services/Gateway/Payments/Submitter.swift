@@ -61,7 +61,9 @@ final class Submitter: GatewayPart {
         return results
     }
 
-    /// Inlined, its large values would be allocated for each task. The same holds for ``results(of:after:)``.
+    /// Sorts the submissions into their groups, and fills in the results of those that cannot be sent.
+    ///
+    /// It is not inlined, because an async function would allocate its large local values for each request.
     @inline(never)
     private func parts(of submissions: [Submission], wait: Duration, refusingIn results: inout [PaymentResult])
         -> [Group: Positioned<Submission>]
