@@ -136,6 +136,29 @@ struct ClientCoreTests {
         #expect(world.cluster.timesDecided[World.instruction(1).id] == 1)
     }
 
+    @Test("after a failover the oldest request is sent first, whichever connection and slot it had")
+    func retriesKeepTheirOrder() {
+        var configuration = ClientConfiguration()
+        configuration.connections = 12
+        var world = World(configuration: configuration, after: 3)
+        let (leader, follower) = (world.leader(of: 1), world.follower(of: 1))
+        world.cluster.nodes[leader].isPaused = true
+        for sequence in 1...40 as ClosedRange<UInt64> {
+            world.submit(sequence)
+            world.step()
+        }
+        var arrivals: [UInt64] = []
+        world.cluster.outcome = {
+            arrivals.append($0.id.sequence)
+            return .accepted
+        }
+        world.kill(leader)
+        world.lead(1, follower)
+        world.step(200)
+        // The first request has gone out as a probe, before the other connections were lost.
+        #expect(arrivals.count == 40 && Array(arrivals.dropFirst()) == arrivals.dropFirst().sorted())
+    }
+
     @Test(
         "nobody leads: unknown at the deadline where a node that stopped leading had logged it",
         arguments: [false, true])

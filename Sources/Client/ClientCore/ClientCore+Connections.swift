@@ -117,10 +117,15 @@ extension ClientCore {
 
     /// Puts requests in flight back into their lanes; they are now in doubt. Scans all requests: for rare events only.
     mutating func takeBack(_ out: inout ClientOutput, where belongs: (Pending) -> Bool) {
-        // The loop runs backwards and adds at the front. So the lanes roughly keep their order.
+        var changed: Set<Int> = []
         for slot in slab.entries.indices.reversed() where slab.entries[slot].state == .sent {
-            if belongs(slab.entries[slot]) { takeBack(Int32(slot), &out) }
+            guard belongs(slab.entries[slot]) else { continue }
+            changed.insert(laneIndex(slab.entries[slot].identity, slab.entries[slot].route))
+            takeBack(Int32(slot), &out)
         }
+        // The new leader compares each retry with its original in the log. In the order of their first tries, it reads
+        // each entry once, and not once for each lost connection. And no payment is the last in each of many failovers.
+        for lane in changed { lanes[lane].sortByAge(&slab.entries) }
     }
 
     mutating func takeBack(_ slot: Int32, _ out: inout ClientOutput) {

@@ -197,6 +197,15 @@ struct Lane {
         head = slot
     }
 
+    mutating func sortByAge(_ entries: inout [Pending]) {
+        var requests: [(slot: Int32, offeredAt: MonotonicTime)] = []
+        while case let slot = head, slot != Pending.none {
+            requests.append((slot, entries[Int(slot)].offeredAt))
+            remove(slot, &entries)
+        }
+        for request in requests.sorted(by: { $0.offeredAt < $1.offeredAt }) { pushBack(request.slot, &entries) }
+    }
+
     mutating func remove(_ slot: Int32, _ entries: inout [Pending]) {
         let previous = entries[Int(slot)].previous
         let next = entries[Int(slot)].next
