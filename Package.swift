@@ -78,7 +78,8 @@ let sources: [Target] = [
     library("Services/GatewayStore", imports: "ClearingModel", "ClientCore", "Digests", "SQL", "Wire", "DequeModule"),
     library(
         "Services/Gateway", imports: "CPlatform", "ClearingModel", "ClientCore", "Codes", "Digests", "Embedded", "FX",
-        "GatewayModel", "GatewayStore", "HTTP", "ISO20022", "Meters", "Products", "SQL", "Service", "Settlement",
+        "Faults", "GatewayModel", "GatewayStore", "HTTP", "ISO20022", "Meters", "Products", "SQL", "Service",
+        "Settlement",
         "SuanpanClient", "TLS", "TestAccounts", "Text", "Wire", "DequeModule", "Logging", "NIOCore", "NIOHTTP1",
         "NIOPosix", "ServiceLifecycle"),
     coldLibrary(

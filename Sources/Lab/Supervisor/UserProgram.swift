@@ -23,7 +23,8 @@ package struct UserProgram: Sendable {
 
     private struct Stop {
         let delay: Duration
-        let grace: Duration
+        /// `nil` = the program is killed without a warning.
+        let grace: Duration?
     }
 
     /// The program's name or path, and its arguments.
@@ -55,6 +56,9 @@ package struct UserProgram: Sendable {
     package func stop(after delay: Duration = .zero, grace: Duration) {
         stops.continuation.yield(Stop(delay: delay, grace: grace))
     }
+
+    /// Makes `run` kill the program and all that it has started, as a power cut would. Returns at once.
+    package func crash() { stops.continuation.yield(Stop(delay: .zero, grace: nil)) }
 
     /// Returns when the program and all its descendants have ended. Call it once. If the task is cancelled, the program
     /// gets a few seconds to clean up.
@@ -104,8 +108,8 @@ package struct UserProgram: Sendable {
             for await stop in stops.stream {
                 group.addTask {
                     guard (try? await Task.sleep(for: stop.delay)) != nil else { return false }
-                    kill(reaper, SIGTERM)
-                    guard (try? await Task.sleep(for: stop.grace)) != nil else { return false }
+                    kill(reaper, stop.grace == nil ? Self.killRequest : SIGTERM)
+                    guard let grace = stop.grace, (try? await Task.sleep(for: grace)) != nil else { return false }
                     kill(reaper, Self.killRequest)
                     return true
                 }

@@ -94,7 +94,7 @@ package struct GatewayProcess: Sendable {
                 inbox: try Inbox(path: inbox, topology: topology),
                 schemas: try schemas.map(Schemas.init(folder:)), exchange: exchange, cardNetworks: file.cardNetworks,
                 hasTestAccounts: isSupervised,
-                faults: isSupervised ? SupervisedFaults(files: workspace.gatewayFaults) : nil, log: log)
+                faults: isSupervised ? SupervisedFaults(workspace) : nil, log: log)
         }
         let server = GatewayServer(
             gateway: gateway, host: host, port: ports.https, adminHost: adminHost, adminPort: ports.admin,

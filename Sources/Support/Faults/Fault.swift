@@ -92,7 +92,7 @@ package enum Fault: Codable, Hashable, Sendable {
     /// The name in scenarios, commands and reports.
     package enum Kind: String, CaseIterable, Codable, CodingKeyRepresentable, Sendable {
         case kill, pause, powerOff, partition, slow, reset, disk, clock, restart, wipe, bank, centralBank, gateway, day
-        case pauseGateway, loseResponse, delayResponse, repeatEvents
+        case pauseGateway, loseResponse, delayResponse, repeatEvents, refuseRequest
         case addNode = "add-node"
         case decommission, rebalance, recover, upgrade
 
@@ -104,7 +104,7 @@ package enum Fault: Codable, Hashable, Sendable {
             case .disk: .disk
             case .clock: .clock
             case .bank, .centralBank, .gateway, .day: .participant
-            case .pauseGateway, .loseResponse, .delayResponse, .repeatEvents: .participant
+            case .pauseGateway, .loseResponse, .delayResponse, .repeatEvents, .refuseRequest: .participant
             case .addNode, .decommission, .rebalance, .recover, .upgrade: .map
             }
         }
@@ -116,7 +116,9 @@ package enum Fault: Codable, Hashable, Sendable {
         package var endsByItself: Bool { self == .restart || part == .map }
 
         /// Whether gateways inject it into themselves, which needs `allowFaults` too.
-        package var isInsideGateway: Bool { [.loseResponse, .delayResponse, .repeatEvents].contains(self) }
+        package var isInsideGateway: Bool {
+            [.loseResponse, .delayResponse, .repeatEvents, .refuseRequest].contains(self)
+        }
 
         /// Whether the cluster needs a gateway for it.
         package var needsGateways: Bool { isInsideGateway || [.gateway, .pauseGateway, .day].contains(self) }

@@ -53,6 +53,12 @@ struct FaultFormat {
             let delay = try milliseconds(try block.required("delay"), "delay")
             let count = try count(try block.required("count"))
             return .insideGateways(GatewayFault(.delayResponse(milliseconds: delay), count: count))
+        case .refuseRequest:
+            let block = try value.block("'refuseRequest'", keys: ["count", "status"])
+            let status = try block.required("status")
+            _ = try status.choice("status", of: GatewayFault.refusals.map { "\($0)" })
+            let effect = GatewayFault.Effect.refuseRequest(status: try status.number("status", in: 400...599))
+            return .insideGateways(GatewayFault(effect, count: try count(try block.required("count"))))
         case .day:
             _ = try value.choice("day", of: ["next"])
             return .day
@@ -299,6 +305,9 @@ extension FaultFormat {
         case .gateway(let number), .pauseGateway(let number): return [.init(name, number), end]
         case .insideGateways(let fault):
             let count = fault.count?.description ?? "all"
+            if case .refuseRequest(let status) = fault.effect {
+                return [.init(name, Node(line: [.init("count", count), .init("status", status)])), end]
+            }
             guard fault.delay > 0 else { return [.init(name, count), end] }
             return [.init(name, Node(line: [.init("count", count), .init("delay", fault.delay.timeText)])), end]
         case .day: return [.init(name, "next"), end]

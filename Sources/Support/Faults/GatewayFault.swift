@@ -1,6 +1,6 @@
 import SuanpanText
 
-/// What all gateways of a cluster do wrong towards their callers. The payments themselves are made as usual.
+/// What all gateways of a cluster do wrong towards their callers.
 package struct GatewayFault: Codable, Hashable, Sendable {
     package enum Effect: Codable, Hashable, Sendable {
         /// The connection closes in place of the response to a payment.
@@ -9,9 +9,12 @@ package struct GatewayFault: Codable, Hashable, Sendable {
         case delayResponse(milliseconds: UInt32)
         /// An event comes twice.
         case repeatEvents
+        /// A request gets this HTTP status, and has no effect.
+        case refuseRequest(status: Int)
     }
 
     package static let counts = 1...1_000_000
+    package static let refusals = [429, 503]
 
     package let effect: Effect
     /// The fault ends after so many responses or events; `nil` = it hits all of them while it lasts.
@@ -27,6 +30,7 @@ package struct GatewayFault: Codable, Hashable, Sendable {
         case .loseResponse: .loseResponse
         case .delayResponse: .delayResponse
         case .repeatEvents: .repeatEvents
+        case .refuseRequest: .refuseRequest
         }
     }
 
@@ -42,6 +46,7 @@ package struct GatewayFault: Codable, Hashable, Sendable {
             case .loseResponse: "lost response"
             case .delayResponse: "late response"
             case .repeatEvents: "repeated event"
+            case .refuseRequest(let status): "HTTP \(status) response"
             }
         return count?.counted(noun) ?? "\(noun)s"
     }

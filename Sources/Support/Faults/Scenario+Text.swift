@@ -15,6 +15,7 @@ extension Scenario {
         }
         let readers = subscribers.map { Node(line: [.init($0.areReading ? "bureaus" : "unread", $0.count)]) }
         let served = gateways.map { Node(line: [.init("count", $0.count), .init("rate", $0.rate)]) }
+        let forProgram = traps.map { Node(line: [.init("for", $0.seconds.timeText), .init("crash", $0.crashes)]) }
         let ofKinds = Fault.Kind.allCases.map { kind in
             let times = limits[kind].map {
                 Node(line: [.init("outage", $0.outage?.timeText), .init("recovery", $0.recovery?.timeText)])
@@ -35,7 +36,7 @@ extension Scenario {
             .init("load", load.node),
             .init("banks", banks?.rawValue), .init("subscribers", readers ?? Node("none")),
             .init("windows", windows.map { "\($0)s" } ?? "never"), .init("gateways", served),
-            .init("faults", Node(faults)),
+            .init("traps", forProgram), .init("faults", Node(faults)),
             .init("expect", expected.allSatisfy { $0.value == nil } ? nil : Node(line: expected)),
             .init("mayStop", mayStop ? true : nil),
         ]

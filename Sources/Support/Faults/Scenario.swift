@@ -99,6 +99,14 @@ package struct Scenario: Codable, Hashable, Sendable {
         package init() {}
     }
 
+    /// A user's program meets each `Trap` of its role, before the faults begin.
+    package struct Traps: Codable, Hashable, Sendable {
+        /// How long the faults wait at most for that.
+        package var seconds: Double
+        /// Whether the traps include those that kill the program.
+        package var crashes: Bool
+    }
+
     package struct Step: Codable, Hashable, Sendable {
         package enum Beginning: Codable, Hashable, Sendable {
             case at(Double)
@@ -148,6 +156,7 @@ package struct Scenario: Codable, Hashable, Sendable {
     package var subscribers: Subscribers?
     /// Every so many seconds, a settlement window is cut off and settled. `nil` = never.
     package var windows: Int?
+    package var traps: Traps?
     package var gateways: Gateways?
     package var steps: [Step] = []
     package var limits: [Fault.Kind: Limit] = [:]

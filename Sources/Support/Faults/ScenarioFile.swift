@@ -22,6 +22,7 @@ package enum ScenarioFile {
             text, file: file, "the scenario", required: ["name"],
             optional: [
                 "cluster", "load", "banks", "subscribers", "windows", "gateways", "faults", "expect", "mayStop", "seed",
+                "traps",
             ],
             example: example)
         var scenario = Scenario(name: try name(try top.required("name")), about: about(text))
@@ -48,11 +49,15 @@ package enum ScenarioFile {
         }
         scenario.seed = try top["seed"]?.number("seed", in: 0...UInt64.max)
         if let value = top["gateways"] { scenario.gateways = try gateways(value) }
+        if let block = try top["traps"]?.block("'traps'", keys: ["for", "crash"]) {
+            scenario.traps = Scenario.Traps(
+                seconds: try block.required("for").seconds("for"), crashes: try block["crash"]?.flag("crash") ?? false)
+        }
         if let value = top["expect"] { try readExpectations(value, into: &scenario) }
         if let value = top["mayStop"] { scenario.mayStop = try value.flag("mayStop") }
         if let faults = top["faults"] {
             scenario.steps = try StepReader.read(faults, of: scenario)
-        } else if load.seconds == nil, load.payments == nil {
+        } else if load.seconds == nil, load.payments == nil, scenario.traps == nil {
             throw top.whole.error(
                 "the scenario has no 'faults', and its load has no end",
                 "give the load 'for: 20s', or add faults, for example:\n\(example)")

@@ -23,10 +23,11 @@ struct ChaosRunCommand: AsyncParsableCommand {
 
             After '--', name your own payer or bank. It runs through the faults as a new participant, and a third \
             verdict compares its journal with the ledger: see docs/reference/journal.md. The scenario 'integration' \
-            is made for this, and also runs on the cluster in --dir.
+            sets a trap for each rule, and also runs on the cluster in --dir.
 
             Exit codes: 0 all valid, 1 any failed, 2 unknown (the audit was incomplete), 3 inconclusive (the \
-            machine did not carry the baseline, or a written fault left no evidence), 130 interrupted.
+            machine did not carry the baseline, a written fault left no evidence, or your program missed a trap or \
+            wrote no journal), 130 interrupted.
 
             Example:
               suanpan chaos run --seed 19 --duration 10s --rate 2000 --out run-19
@@ -43,6 +44,7 @@ struct ChaosRunCommand: AsyncParsableCommand {
     @Option(help: "A new directory for the results. Default: chaos/DATE-TIME-NAME", completion: .directory)
     var out: String?
     @Flag(help: "Keep the cluster and the journal of all payments, even if the run is valid.") var keep = false
+    @Flag(help: "Add the traps that kill your program, and start it again.") var crash = false
     @OptionGroup var output: EvaluationOutput
     @Argument(parsing: .postTerminator, help: "Your program, and its arguments.") var program: [String] = []
 
@@ -94,6 +96,13 @@ struct ChaosRunCommand: AsyncParsableCommand {
     }
 
     private func chaosRun(_ scenario: Scenario, in directory: String?, log: @escaping Testbed.Log) throws -> ChaosRun {
+        var scenario = scenario
+        if crash {
+            guard scenario.traps != nil else {
+                throw Failure.usage("--crash needs a scenario with 'traps', such as 'integration'")
+            }
+            scenario.traps?.crashes = true
+        }
         var run = try ChaosRun(scenario, program: program, in: directory)
         run.log = log
         run.ignoresTimes = unlimited

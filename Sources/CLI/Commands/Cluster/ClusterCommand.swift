@@ -38,6 +38,7 @@ struct ClusterCommand: ParsableCommand {
                     ClusterKill.self, ClusterPause.self, ClusterUnpause.self, ClusterPowerOff.self,
                     ClusterPartition.self, ClusterSlow.self, ClusterDisk.self, ClusterClock.self,
                     ClusterLoseResponse.self, ClusterDelayResponse.self, ClusterRepeatEvents.self,
+                    ClusterRefuseRequest.self,
                     ClusterFaults.self, ClusterHeal.self,
                 ]),
         ])

@@ -55,3 +55,24 @@ struct ClusterRepeatEvents: AsyncParsableCommand {
 
     func run() async throws { try await options.inject(.repeatEvents) }
 }
+
+struct ClusterRefuseRequest: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "refuse-request", abstract: "Let the gateway respond to the next request with 429 or 503.",
+        discussion: """
+            It hits payments, their look-ups and cancellations, polls, and answers to authorisation requests. The \
+            request has no effect. To refuse the retry of a payment that was made, run 'suanpan cluster \
+            lose-response' first.
+
+            Example:
+              suanpan cluster refuse-request --status 429 --for 1s
+            """)
+    @Option(help: "The HTTP status: 429 or 503.") var status = 503
+    @OptionGroup var options: GatewayFaultOptions
+
+    func validate() throws {
+        if !GatewayFault.refusals.contains(status) { throw ValidationError("--status \(status): give 429 or 503") }
+    }
+
+    func run() async throws { try await options.inject(.refuseRequest(status: status)) }
+}

@@ -1,3 +1,4 @@
+import SuanpanFaults
 import SuanpanText
 
 extension Evaluation {
@@ -5,37 +6,74 @@ extension Evaluation {
     struct Program: Sendable {
         /// As in `ProgramCheck`.
         let cases: [ProgramMistake: [String]]
+        let traps: [(trap: Trap, result: TrapRecord.Result)]
         /// What the program has done, and what the verdict leaves out.
         let remarks: [Finding]
 
         init(_ program: ProgramRecord, in run: RunRecord) {
             guard !run.interrupted else {
                 cases = [:]
+                traps = []
                 remarks = [Finding(.unknown, "the run was interrupted")]
                 return
             }
             let check = ProgramCheck(program, faults: run.faults)
-            var remarks = [Finding(.valid, check.summary)]
-            if !program.isComplete {
+            cases = check.cases.mapValues { $0.map(\.printable) }
+            traps = check.traps
+            guard program.isComplete else {
                 remarks = [Finding(.unknown, "the ledger could not be read to its end, so no journal was compared")]
-            } else if !check.hasJournal {
-                let text = "the program wrote nothing to $SUANPAN_JOURNAL, so only its exit code counts"
-                remarks.append(Finding(.valid, "no journal: \(text)"))
+                return
             }
-            if program.isComplete, check.isUntested {
-                let text = "no payment was accepted, so no retry was tested: see the outcomes that the program has got"
-                remarks.insert(Finding(.unknown, text), at: 0)
-            }
-            let met = run.faults.filter { $0.begin < program.ended }.map(\.number)
-            let missed = run.scenario.steps.map(\.number).filter { !met.contains($0) }.map { "\($0)" }
-            if program.isComplete, !missed.isEmpty {
-                let text =
-                    "the program ended before fault \(missed.joined(separator: ", ")). To meet all faults, let it "
-                    + "work until it gets SIGTERM"
+            var remarks = [Finding(.valid, check.summary)] + Self.gaps(check, traps, in: run)
+            if program.traps?.crashes.isEmpty == false, cases.values.contains(where: { !$0.isEmpty }) {
+                let text = "the program was killed and started again. It may then write its journal anew from its books"
                 remarks.append(Finding(.valid, text))
             }
-            cases = check.cases.mapValues { $0.map(\.printable) }
-            self.remarks = remarks
+            self.remarks = Finding.merged(remarks)
+        }
+
+        /// Why the run has tested less than it was meant to.
+        private static func gaps(
+            _ check: ProgramCheck, _ traps: [(trap: Trap, result: TrapRecord.Result)], in run: RunRecord
+        ) -> [Finding] {
+            var gaps: [Finding] = []
+            if !check.hasJournal {
+                let text = "no journal: the program wrote nothing to $SUANPAN_JOURNAL, so its books were not checked"
+                gaps.append(Finding(.inconclusive, text))
+            }
+            if check.isUntested {
+                let text = "no payment was accepted, so no retry was tested: see the outcomes that the program has got"
+                gaps.append(Finding(.inconclusive, text))
+            }
+            let advice = "Let it work until it gets SIGTERM"
+            let missedTraps = traps.filter { $0.result == .missed }
+            if let first = missedTraps.first {
+                let text =
+                    "the program missed \(missedTraps.count.counted("trap")), first '\(first.trap.text)'. \(advice). "
+                    + "If it is slow, give 'traps' more time in the run's scenario.yaml"
+                gaps.append(Finding(.inconclusive, text))
+            }
+            let lastActivity = check.lastActivity
+            let met = run.faults.filter { $0.begin < lastActivity }.map(\.number)
+            let missed = run.scenario.steps.map(\.number).filter { !met.contains($0) }.map { "\($0)" }
+            if !missed.isEmpty {
+                // Without traps, only the faults test the program.
+                let verdict = traps.contains { $0.result == .met } ? Verdict.valid : .inconclusive
+                let text = "the program's work ended before fault \(missed.joined(separator: ", ")). \(advice)"
+                gaps.append(Finding(verdict, text))
+            }
+            return gaps
+        }
+
+        /// The name and the result of each trap. The traps of a role share a row if none of them applies.
+        var trapRows: [(name: String, result: TrapRecord.Result)] {
+            [("payer", true), ("bank", false)].flatMap { role, isForPayer -> [(String, TrapRecord.Result)] in
+                let own = traps.filter { $0.trap.isForPayer == isForPayer }
+                if case .notApplicable = own.first?.result, own.allSatisfy({ $0.result == own[0].result }) {
+                    return [("all \(own.count) traps for a \(role)", own[0].result)]
+                }
+                return own.map { ($0.trap.text, $0.result) }
+            }
         }
 
         /// The mistakes that were looked for.
@@ -49,6 +87,15 @@ extension Evaluation {
             let count = all.count > 1 ? " (\(all.count.grouped) cases)" : ""
             return [Finding(.failed, "\(mistake.rawValue)\(count): \(first). \(mistake.lesson)")]
         }
+    }
+}
+
+extension TrapRecord.Result {
+    /// Its name in JSON.
+    var name: String { self == .met ? "met" : self == .missed ? "missed" : "notApplicable" }
+
+    var text: String {
+        if case .notApplicable(let reason) = self { "does not apply: \(reason)" } else { name }
     }
 }
 

@@ -27,6 +27,12 @@ extension Evaluation {
             })
     }
 
+    /// `nil` if the run had no traps.
+    var trapTable: String? {
+        guard let rows = ofProgram?.trapRows, !rows.isEmpty else { return nil }
+        return Table(rows: [["trap", "result"]] + rows.map { [$0.name, $0.result.text] }).text
+    }
+
     /// Without a load, nothing measures what a fault has cost.
     private var evidenceTable: String {
         let cells = rows.flatMap { row -> [[String]] in

@@ -55,9 +55,10 @@ extension Evaluation {
             }
         }
         let heading = Self.lines(title, width: 79).joined(separator: "\n") + "\n"
-        return [heading, faultTable, overlap.map { "\($0)\n" }, Table(rows: facts).text].compactMap { $0 }.joined(
-            separator: "\n"
-        ).wrapped(columns: 80)
+        return [heading, trapTable, faultTable, overlap.map { "\($0)\n" }, Table(rows: facts).text].compactMap { $0 }
+            .joined(
+                separator: "\n"
+            ).wrapped(columns: 80)
     }
 
     /// What was tested.

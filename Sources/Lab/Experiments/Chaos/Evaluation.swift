@@ -60,6 +60,8 @@ extension Evaluation {
         let program: Verdict?
         /// The cases of each mistake that was looked for in the program.
         let mistakes: [String: [String]]?
+        /// For each `Trap`: `met`, `missed` or `notApplicable`.
+        let traps: [String: String]?
         /// The share of the offered payments that were served, from 0 to 1.
         let availability: Double?
         let unserved: [Availability.Cause: UInt64]
@@ -84,8 +86,9 @@ extension Evaluation {
                 late: row.late)
         }
         let mistakes = ofProgram.map { Dictionary(uniqueKeysWithValues: $0.cases.map { ("\($0.key)", $0.value) }) }
+        let traps = ofProgram.map { Dictionary(uniqueKeysWithValues: $0.traps.map { ($0.rawValue, $1.name) }) }
         return Result(
-            verdict: verdict, safety: safety, service: service, program: program, mistakes: mistakes,
+            verdict: verdict, safety: safety, service: service, program: program, mistakes: mistakes, traps: traps,
             availability: run.load.availability.share,
             unserved: run.load.availability.unserved, p99Ms: run.load.p99WaitMs,
             longestOutageMs: (longestOutage?.seconds ?? 0) * 1_000,

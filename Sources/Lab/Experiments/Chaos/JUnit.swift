@@ -1,8 +1,8 @@
 import SuanpanReports
 
 /// Results as JUnit XML, which CI systems read. A run is a test suite, with a test case for each fault, one for safety
-/// and one for service. A user's program has one, and one for each mistake. CI systems follow a test by its name,
-/// so no name says which node a fault has hit.
+/// and one for service. A user's program has one, and one for each mistake and trap. CI systems follow a test by its
+/// name, so no name says which node a fault has hit.
 package struct JUnit: Sendable {
     private typealias Finding = Evaluation.Finding
 
@@ -22,6 +22,9 @@ package struct JUnit: Sendable {
         var verdicts = [("safety", evaluation.safetyFindings), ("service", evaluation.serviceFindings)]
         if let program = evaluation.ofProgram {
             verdicts += program.checked.map { ("program: \($0.rawValue)", program.findings(of: $0)) }
+            verdicts += program.traps.filter { [.met, .missed].contains($0.result) }.map {
+                ("trap: \($0.trap.text)", $0.result == .met ? [] : [Finding(.inconclusive, "the program missed it")])
+            }
             verdicts.append(("program", program.findings))
         }
         let remarks = evaluation.ofProgram?.remarks.map(\.sentence) ?? []

@@ -46,7 +46,12 @@ extension ReportPage {
             let first = Page.paragraphs(cases.prefix(10).map { $0.shortened(to: 500) })
             return ["\(mistake.rawValue)", found, "\(first)"]
         }
-        return "<h2>Your program</h2>\n\(Page.table(["mistake", "found", "the first cases"], rows))"
+        let traps = program.trapRows.map { name, result -> [Markup] in
+            let mark: Mark? = result == .met ? .good : result == .missed ? .doubt : nil
+            return ["\(name)", mark?.around(result.text) ?? "\(result.text)"]
+        }
+        let trapTable: Markup = traps.isEmpty ? "" : "<h2>Traps</h2>\n\(Page.table(["trap", "result"], traps))"
+        return "<h2>Your program</h2>\n\(Page.table(["mistake", "found", "the first cases"], rows))\(trapTable)"
     }
 
     private static func figures(_ run: RunRecord, _ evaluation: Evaluation) -> [(value: String, name: String)] {

@@ -1,4 +1,5 @@
 import SuanpanClearingModel
+import SuanpanFaults
 import SuanpanReports
 import SuanpanWorkload
 
@@ -28,7 +29,8 @@ extension ReportPage {
         let axis = axis(run, frame, hasRows: true)
         return Page.plot(
             "Timeline", note: "Times count from the beginning of the load. The numbered grey bands are the faults.",
-            [axis.names, axis.labels] + charts(run, frame, axis) + [service(run, axis), shards(run, axis), axis.labels])
+            [axis.names, axis.labels, requests(run, axis)] + charts(run, frame, axis)
+                + [service(run, axis), shards(run, axis), axis.labels])
     }
 
     /// Throughput, latency, and the states of the nodes.
@@ -61,6 +63,26 @@ extension ReportPage {
                 text: "\(fault.number): \(fault.text)", id: hasRows ? id(of: fault) : nil)
         }
         return Axis(to: frame.length, bands: bands)
+    }
+
+    /// A lane for each kind of request that the user's program has sent to the gateway, and one for its traps.
+    private static func requests(_ run: RunRecord, _ axis: Axis) -> Markup {
+        guard let record = run.program?.traps, !record.requests.isEmpty else { return "" }
+        let legend: [(look: Lane.Look, name: String)] = [
+            (.c0, "200"), (.c1, "202"), (.c2, "429 or 503"), (.c3, "another status"), (.lost, "no response"),
+        ]
+        let looks: [UInt?: Lane.Look] = [200: .c0, 202: .c1, 429: .c2, 503: .c2, nil: .lost]
+        let names: KeyValuePairs<ProgramRequest.Kind, String> = [
+            .payment: "payments", .lookUp: "look-ups", .cancellation: "cancellations", .eventPoll: "event polls",
+            .authorisationPoll: "request polls", .answer: "answers", .other: "other requests",
+        ]
+        var lanes = names.map { kind, name -> (name: String, spans: [Lane.Span]) in
+            (name, record.requests.filter { $0.kind == kind }.map { ($0.begin, $0.end, looks[$0.status] ?? .c3, "") })
+        }
+        lanes.append(("traps", record.hits.map { ($0.time, $0.time, .busy, "") }))
+        lanes.append(("crashes", record.crashes.map { ($0, $0, .busy, "") }))
+        let shown = lanes.filter { !$0.spans.isEmpty }.map { Lane($0.name, $0.spans.sorted { $0.begin < $1.begin }) }
+        return Lane.chart("Your program's requests", shown, legend: legend, on: axis)
     }
 
     private static func nodes(_ run: RunRecord, _ axis: Axis) -> Markup {

@@ -42,6 +42,20 @@ package struct ProgramCheck {
     /// Whether it is a payer of which no payment was accepted. Such a payer had no chance to pay twice.
     var isUntested: Bool { banks.isEmpty && !sent.isEmpty && !sent.contains(where: \.isAccepted) }
 
+    /// Empty if the scenario has no traps.
+    package var traps: [(trap: Trap, result: TrapRecord.Result)] {
+        guard let record = program.traps, !record.planned.isEmpty else { return [] }
+        let isBank = isAuthoriser
+        let approves = program.payments.contains { $0.isApproved && $0.creditor == program.participants[0] }
+        return Trap.allCases.map { ($0, record.result(of: $0, isBank: isBank, approves: approves)) }
+    }
+
+    /// When the last payment was decided that the program has sent, answered or booked.
+    var lastActivity: Double {
+        let received = program.payments.filter { $0.isAnswered || journal.bookings[$0.id] != nil }
+        return (sent + received).map(\.time).max() ?? 0
+    }
+
     /// What the program has done, in numbers.
     var summary: String {
         let counts = [
@@ -53,6 +67,7 @@ package struct ProgramCheck {
         return counts.joined(separator: ", ")
     }
 
+    private var hits: [TrapRecord.Hit] { program.traps?.hits ?? [] }
     private var sent: [Payment] { program.payments.filter { program.participants.contains($0.instructing) } }
 
     /// The participants for which the program has booked or authorised anything. A mere payer has none.
@@ -64,7 +79,9 @@ package struct ProgramCheck {
     private var badExit: String? {
         if program.wasKilled { return "the program still ran \(Int(ProgramRecord.grace)) s after SIGTERM" }
         if program.exitCode == 0 || program.exitCode == Self.terminated && program.dueUntil != nil { return nil }
-        return "the program exited with code \(program.exitCode) \(moment(program.ended, faults(at: program.ended)))"
+        let hit = hits.last { $0.time > program.ended - 3 }
+        let when = moment(program.ended, faults(at: program.ended), hit)
+        return "the program exited with code \(program.exitCode) \(when)"
     }
 
     // MARK: - A payer
@@ -135,7 +152,7 @@ package struct ProgramCheck {
         }
     }
 
-    /// The requests that have timed out although nothing kept them from the program. After its start and after a
+    /// The requests that have timed out although nothing kept them from the program. After its start, a trap or a
     /// fault, a program may still wait to reconnect, and then has a backlog. So a request counts only when the program
     /// has answered an earlier one promptly that was no part of this backlog, or `patience` is over.
     private var unanswered: [String] {
@@ -148,8 +165,14 @@ package struct ProgramCheck {
             guard let requested = payment.requested, payment.time < program.dueUntil ?? program.ended else {
                 return nil
             }
-            let calm = obstacles.filter { $0.begin <= payment.time }.map { $0.caughtUp ?? .infinity }
+            let healed = obstacles.filter { $0.begin <= payment.time }.map { $0.caughtUp ?? .infinity }
                 .reduce(program.began, max)
+            if let hit = hits.first(where: { $0.payment == payment.id }), healed < hit.time, wasDropped(payment, hit) {
+                return
+                    "the answer for \(payment.id) failed \(moment(hit.time, [], hit)), and was not sent again in time"
+            }
+            // A late response is noted only at its end, so no request counts before the last trap.
+            let calm = hits.map(\.time).reduce(healed, max)
             // What a fault has held up reaches the ledger all at once, within two seconds of its end.
             let isBack = prompt.contains { calm + 2 < $0 && $0 < requested }
             // A program that ends by itself may have stopped reading well before.
@@ -160,6 +183,15 @@ package struct ProgramCheck {
             return "the request for \(payment.id) came \(moment(requested, [])), and timed out after "
                 + "\(Fixed(payment.time - requested, 1)) s"
         }
+    }
+
+    /// Whether a bank has gone on to a later request after its answer had failed, while there was time for a retry.
+    private func wasDropped(_ payment: Payment, _ hit: TrapRecord.Hit) -> Bool {
+        program.traps?.crashes.contains { hit.time - 1 < $0 && $0 < payment.time } == false
+            && !hasStall(from: hit.time, to: payment.time)
+            && program.payments.contains {
+                $0.isAnswered && $0.requested ?? 0 > hit.time + 1 && $0.time < payment.time - 1
+            }
     }
 
     /// Whether the cluster decided nothing for a second, as on a busy machine. The run pays far more often than that.
@@ -174,17 +206,22 @@ package struct ProgramCheck {
 
     /// What the ledger says of an id, as the end of a sentence.
     private func fate(of id: String) -> String {
-        guard let payment = ledger[id] else { return "never reached the ledger" }
+        guard let payment = ledger[id] else {
+            let hit = hits.last { $0.payment == id }
+            return "never reached the ledger" + (hit.map { ", in the trap '\($0.trap.text)'" } ?? "")
+        }
         return "\(payment.isAccepted ? "was paid" : "has the outcome \(payment.outcome)") \(moment(of: payment))"
     }
 
     /// The gateways know which payments their faults have hit. For other faults, the time must tell.
     private func moment(of payment: Payment, asEvent: Bool = false) -> String {
+        if let hit = hits.last(where: { $0.payment == payment.id }) { return moment(payment.time, [], hit) }
+        if payment.time == 0 { return "before the program started" }
         let possible = { (fault: RunRecord.Fault) in (fault.kind == .repeatEvents) == asEvent }
-        let hits = faults.filter { possible($0) && $0.payments?.contains(payment.id) == true }
+        let known = faults.filter { possible($0) && $0.payments?.contains(payment.id) == true }
         // The response to a batch has no single id.
         let others = faults(at: payment.time).filter { $0.payments == nil || possible($0) && $0.payments!.contains("") }
-        return moment(payment.time, hits.isEmpty ? others : hits)
+        return moment(payment.time, known.isEmpty ? others : known)
     }
 
     /// A fault also hits the response to a payment just before it, and what it has held up is decided just after it.
@@ -192,7 +229,8 @@ package struct ProgramCheck {
         faults.filter { $0.payments != [] && $0.begin - 0.25 <= time && time <= ($0.caughtUp ?? .infinity) + 1 }
     }
 
-    private func moment(_ time: Double, _ faults: [RunRecord.Fault]) -> String {
+    private func moment(_ time: Double, _ faults: [RunRecord.Fault], _ hit: TrapRecord.Hit? = nil) -> String {
+        if let hit { return "at \(Fixed(time, 1)) s, in the trap '\(hit.trap.text)'" }
         let names = faults.map { "fault \($0.number) (\($0.text))" }.joined(separator: " and ")
         return "at \(Fixed(time, 1)) s, \(names.isEmpty ? "outside any fault" : "during \(names)")"
     }

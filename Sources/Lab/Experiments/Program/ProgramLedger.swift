@@ -8,6 +8,9 @@ import SuanpanWire
 struct ProgramLedger {
     /// Whether the program has sent a payment or a response.
     private(set) var hasActivity = false
+    /// Whether it has answered an authorisation request, and whether it has approved a credit.
+    private(set) var hasAnswered = false
+    private(set) var hasApproved = false
     private(set) var cursor: FeedCursor
     private var entries: [TransactionID: (shard: ShardID, payment: ProgramRecord.Payment)] = [:]
     /// As in `ProgramRecord`.
@@ -42,6 +45,8 @@ struct ProgramLedger {
                 payment.isAnswered = record.act == .accept || record.act == .reject
             }
             entries[record.id] = (batch.shard, payment)
+            if payment.isAnswered { hasAnswered = true }
+            if payment.isApproved, payment.creditor == participants[0] { hasApproved = true }
             if payment.isAnswered || participants.contains(payment.instructing) { hasActivity = true }
         }
     }

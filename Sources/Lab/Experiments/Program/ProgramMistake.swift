@@ -26,8 +26,8 @@ package enum ProgramMistake: String, CaseIterable, Sendable {
             "A new id is a new payment. Store one id with the order before you send it, and retry under that id "
                 + "until it is accepted or rejected"
         case .believedFailed:
-            "A time-out, a broken connection, 202, 429 and 503 are no rejection: the payment may be made. Send the "
-                + "same request again, or cancel the id, until it is accepted or rejected"
+            "A time-out, a broken connection, 202, 429, 503 and the 404 of a look-up are no rejection: the payment may "
+                + "be made. Send the same request again, or cancel the id, until the status is accepted or rejected"
         case .believedPaid:
             "Only the status 'accepted' means paid: a rejection has HTTP status 200 too. Each order needs its own id"
         case .unknownToProgram:
@@ -39,7 +39,9 @@ package enum ProgramMistake: String, CaseIterable, Sendable {
             "Read the events from the start, store the cursor together with your bookings, and continue from it after "
                 + "any error. Flush the journal after each line"
         case .neverCredited: "Only the event 'credit' is a booking. An approval is none: the payment may still fail"
-        case .noResponse: "Approve or decline every request. Otherwise the network takes your bank for offline"
+        case .noResponse:
+            "Approve or decline every request, and repeat a poll or an answer that has failed. Otherwise the network "
+                + "takes your bank for offline"
         }
     }
 }

@@ -32,6 +32,7 @@ package struct ProgramRecord: Codable, Sendable {
 
         var isAccepted: Bool { outcome == Outcome.accepted.name }
         var isPaid: Bool { isAccepted && movesMoney }
+        var isApproved: Bool { isAccepted && isAnswered }
         var isOpen: Bool { outcome == Outcome.reserved.name }
         var hasTimedOut: Bool { [Outcome.debtorTimeout.name, Outcome.creditorTimeout.name].contains(outcome) }
     }
@@ -61,6 +62,8 @@ package struct ProgramRecord: Codable, Sendable {
     package var exitCode: Int32 = 0
     /// Whether it still ran at the end of its grace time.
     package var wasKilled = false
+    /// `nil` in the record of an earlier version.
+    package var traps: TrapRecord?
 
     package init(command: [String], participants: [ParticipantID]) {
         self.command = command

@@ -5,6 +5,7 @@ import SuanpanClearingModel
 import SuanpanClient
 import SuanpanClientCore
 import SuanpanCommandSupport
+import SuanpanFaults
 import SuanpanFiles
 import SuanpanSupervisor
 import SuanpanWire
@@ -15,7 +16,7 @@ import SuanpanWorkspace
 /// ```
 /// the run's sender ──credits, authorisation requests──▶ the program's bank ──pays──▶ its counterparty, with stand-in
 ///
-/// start ──▶ first sign of life ──▶ faults ──▶ calm, until a bank has caught up ──▶ SIGTERM ──▶ grace time
+/// start ──▶ first sign of life ──▶ traps ──▶ faults ──▶ calm, until a bank has caught up ──▶ SIGTERM ──▶ grace time
 /// ```
 actor ProgramRun {
     struct Settings: Sendable {
@@ -26,14 +27,17 @@ actor ProgramRun {
     }
 
     enum State {
-        case starting, active
+        case starting
+        /// It works, and has traps ahead.
+        case trapped
+        case active
         /// It has ended, or has given no sign of life in time.
         case gone
     }
 
     /// What `prepare` has made.
-    private struct Setup {
-        let environment: ProgramEnvironment
+    struct Setup {
+        var environment: ProgramEnvironment
         let sender: ParticipantID
         /// Later than today if today was closed early.
         let firstDay: BusinessDay
@@ -41,25 +45,52 @@ actor ProgramRun {
         let client: SuanpanClient
     }
 
-    private let settings: Settings
-    private let workspace: Workspace
-    private let program: UserProgram
-    private var record: ProgramRecord
-    private var setup: Setup?
-    private var ledger: ProgramLedger?
-    private var clock = RunClock()
-    private var process, subscription, sending: Task<Void, any Error>?
+    let settings: Settings
+    let workspace: Workspace
+    /// How many seconds the faults wait at most for the traps.
+    let trapTime: Double
+    private(set) var program: UserProgram
+    private(set) var record: ProgramRecord
+    var traps: TrapRecord
+    var setup: Setup?
+    private(set) var ledger: ProgramLedger?
+    private(set) var clock = RunClock()
+    private var process, subscription, sending, following: Task<Void, any Error>?
     /// Whether the run still pays the program, and still asks for its authorisation.
     private var isSending = true
     private var isAsking = true
     private var hasBegun = false
-    private var hasEnded = false
+    private(set) var hasEnded = false
+    /// Whether the faults still wait for the traps, and whether the run still does its part of them.
+    var awaitsTraps: Bool
+    var setsTraps = true
+    /// The crash that is under way, and those that have happened.
+    var crash: Trap?
+    private(set) var crashes: Set<Trap> = []
+    /// The payments of the trap `lateRequest` that are still on their way, and when they arrive at the latest.
+    var latePayments: [(record: Instruction, due: Double)] = []
 
-    init(_ settings: Settings, in workspace: Workspace) throws {
+    init(_ settings: Settings, traps: Scenario.Traps?, on testbed: Testbed) throws {
         self.settings = settings
-        self.workspace = workspace
+        workspace = testbed.workspace
         program = try UserProgram(settings.command)
         record = ProgramRecord(command: settings.command, participants: [])
+        // The next day would stay open in a cluster that others use too.
+        let planned = Trap.allCases.filter { $0.isCrash ? traps?.crashes == true : $0 != .newDay || testbed.isOwn }
+        self.traps = TrapRecord(planned: traps == nil ? [] : planned)
+        trapTime = traps?.seconds ?? 0
+        awaitsTraps = traps != nil
+    }
+
+    static func bank(_ id: ParticipantID) -> Participant {
+        Participant(
+            id: id, kind: .bank, currency: Population.currency, netDebitCap: Limits.maximumNetDebitCap,
+            responseTimeout: UInt16(10 * ProgramRecord.responseTime))
+    }
+
+    /// Changes the directory, and waits until the shards know it.
+    func change(_ changes: [DirectoryChange]) async throws {
+        _ = try await workspace.admin.shards(behind: workspace.admin.change(changes))
     }
 
     /// Admits three new banks. So no id or event of an earlier run on the same cluster gets in the program's way.
@@ -71,13 +102,7 @@ actor ProgramRun {
         record.participants = [ids[0], ids[1]]
         // The gateway comes first: the simulated banks would respond for any other new participant.
         try await workspace.admin.addToGateway(ids, standsIn: false)
-        let banks = ids.map {
-            Participant(
-                id: $0, kind: .bank, currency: Population.currency, netDebitCap: Limits.maximumNetDebitCap,
-                responseTimeout: UInt16(10 * ProgramRecord.responseTime))
-        }
-        let version = try await workspace.admin.change(banks.map { .participant($0) } + [.standIn(ids[1], true)])
-        _ = try await workspace.admin.shards(behind: version)
+        try await change(ids.map { .participant(Self.bank($0)) } + [.standIn(ids[1], true)])
         try await workspace.admin.addToGateway([ids[1]], standsIn: true)
 
         var environment = try await ProgramEnvironment(workspace, participants: (ids[0], ids[1]))
@@ -87,6 +112,8 @@ actor ProgramRun {
         let day = try await reader.payableDay(of: reader.topology.slots.home(of: ids[2]))
         setup = Setup(environment: environment, sender: ids[2], firstDay: day, client: client)
         ledger = try await ProgramLedger(of: record.participants, from: endOfLogs() ?? .start(of: client.topology))
+        try tellGateway(traps.planned)
+        if traps.planned.contains(.backlog) { try await payBacklog() }
     }
 
     /// Starts the program, unless that has been done.
@@ -98,23 +125,39 @@ actor ProgramRun {
             for try await batch in setup.client.events(filter: .all, from: cursor) { ledger?.add(batch, clock) }
         }
         sending = Task { try await payProgram(setup) }
-        process = Task {
-            defer { hasEnded = true }
+        following = Task { try await followGateway() }
+        process = Task { try await runProgram() }
+    }
+
+    /// Returns when the program has ended, other than by a crash that a trap has asked for.
+    private func runProgram() async throws {
+        defer { hasEnded = true }
+        while let environment = setup?.environment {
             // Standard output belongs to the verdicts, which may be JSON.
-            let exit = try await program.run(in: setup.environment, output: STDERR_FILENO)
-            record.exitCode = exit.code
-            record.wasKilled = exit.wasLate
-            record.ended = clock.now
-            settings.log("\(Int(clock.now)) s: the program has exited with code \(exit.code)")
+            let exit = try await program.run(in: environment, output: STDERR_FILENO)
+            guard let trap = crash.take(), exit.code == 128 + SIGKILL else {
+                record.exitCode = exit.code
+                record.wasKilled = exit.wasLate
+                record.ended = clock.now
+                return settings.log("\(Int(clock.now)) s: the program has exited with code \(exit.code)")
+            }
+            settings.log("\(Int(clock.now)) s: the program was killed, and starts again")
+            crashes.insert(trap)
+            traps.crashes.append(clock.now)
+            program = try UserProgram(settings.command)
         }
     }
 
+    var hasBooked: Bool { FileStore.read(settings.journal)?.contains("\"booking\"") == true }
+
     var state: State {
-        if !hasBegun, ledger?.hasActivity == true || FileStore.read(settings.journal)?.contains("\"booking\"") == true {
+        if !hasBegun, ledger?.hasActivity == true || hasBooked {
             hasBegun = true
             record.began = clock.now
         }
-        return hasEnded ? .gone : hasBegun ? .active : clock.now > ProgramRecord.grace ? .gone : .starting
+        if hasEnded { return .gone }
+        guard hasBegun else { return clock.now > ProgramRecord.grace ? .gone : .starting }
+        return awaitsTraps ? .trapped : .active
     }
 
     /// Ends the program, and returns all that the verdict needs. Call it after the last fault.
@@ -131,13 +174,16 @@ actor ProgramRun {
 
     /// Ends whatever still runs.
     func stop() async {
-        for task in [process, subscription, sending] { task?.cancel() }
+        for task in [process, subscription, sending, following] { task?.cancel() }
         _ = await process?.result
+        _ = await following?.result
         setup?.client.close()
+        for id in record.participants { try? workspace.gatewayFaults.traps(of: id).remove() }
     }
 
     private var snapshot: ProgramRecord {
         var now = record
+        now.traps = traps
         now.payments = ledger?.payments ?? []
         now.journal = ((try? FileStore.bytes(settings.journal)) ?? [])
             .split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
@@ -153,6 +199,7 @@ actor ProgramRun {
             return ProgramCheck(now, faults: faults)
         }
         try await waitUntil(for: .seconds(ProgramRecord.grace)) { state != .starting }
+        try await endTraps()
         if check().isAuthoriser {
             // Only the requests outside the faults are judged, so there must be some.
             let calm = clock.now
@@ -181,6 +228,7 @@ actor ProgramRun {
         try await waitUntil(for: .seconds(2 * ProgramRecord.grace)) { hasEnded }
         try await process?.value
         try await sending?.value
+        try await following?.value
         _ = try await awaitLedger()
         // A reservation that the program has left behind may still be paid.
         try await waitUntil(every: .milliseconds(200), for: .seconds(ProgramRecord.patience)) {
@@ -213,18 +261,22 @@ actor ProgramRun {
         return shards.count == client.topology.shardCount ? cursor : nil
     }
 
+    /// - Parameter amount: in minor units.
+    func credit(_ sequence: UInt64, of amount: UInt64, _ setup: Setup) -> Instruction {
+        let day = max(setup.firstDay, setup.client.topology.calendar.day(at: Clocks.wall()))
+        return Instruction(
+            id: TransactionID(debtor: setup.sender, instructing: setup.sender, day: day, sequence: sequence),
+            kind: .payout, amount: amount, currency: Population.currency, creditor: record.participants[0])
+    }
+
     /// Pays the program ten times a second, half of them with its authorisation. They pass no gateway, so they use up
     /// no count of a fault, and go on while the gateway is down.
     private func payProgram(_ setup: Setup) async throws {
         try await withThrowingDiscardingTaskGroup { group in
-            var sequence: UInt64 = 0
+            var sequence = Self.backlog
             while isSending, !hasEnded {
                 sequence += 1
-                let day = max(setup.firstDay, setup.client.topology.calendar.day(at: Clocks.wall()))
-                var payment = Instruction(
-                    id: TransactionID(debtor: setup.sender, instructing: setup.sender, day: day, sequence: sequence),
-                    kind: .payout, amount: 100 + sequence, currency: Population.currency,
-                    creditor: record.participants[0])
+                var payment = credit(sequence, of: 100 + sequence - Self.backlog, setup)
                 if isAsking, sequence.isMultiple(of: 2) { payment.requestAuthorisation(by: .creditor) }
                 // The subscription tells what has become of it.
                 group.addTask { [payment] in _ = try? await setup.client.pay(payment) }

@@ -120,6 +120,11 @@ package struct Experiment: Sendable {
                     + "scenario a 'cluster' of its own")
         }
         if testbed.isElsewhere { return try await checkElsewhere() }
+        guard try scenario.traps == nil || workspace.state().allowFaults else {
+            throw Failure.configuration(
+                "the cluster in \(workspace.root) allows no faults, and so no traps: 'suanpan cluster restart all "
+                    + "--allow-faults' changes this")
+        }
         let steps = scenario.steps.filter { $0.fault.kind.isInsideNode || $0.fault.kind.isInsideGateway }
             .map { "\($0.number)" }
         guard !steps.isEmpty, try !workspace.state().allowFaults else { return }
@@ -147,6 +152,10 @@ package struct Experiment: Sendable {
 extension Scenario {
     /// Throws an error if nobody would make the payments that the scenario needs.
     func requirePayer(hasProgram: Bool) throws(Failure) {
+        guard traps == nil || hasProgram else {
+            throw .usage(
+                "'\(name)' has traps for your program: name it, as in 'suanpan chaos run integration -- ./payer'")
+        }
         guard load.isIdle else { return }
         guard hasProgram else {
             throw .usage(

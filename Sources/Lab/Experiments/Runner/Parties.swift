@@ -26,7 +26,7 @@ final class Parties {
     private var stored: StoredPayments?
 
     init(_ scenario: Scenario, _ testbed: Testbed, program: ProgramRun.Settings?, keepsBooks: Bool) throws {
-        self.program = try program.map { try ProgramRun($0, in: testbed.workspace) }
+        self.program = try program.map { try ProgramRun($0, traps: scenario.traps, on: testbed) }
         self.scenario = scenario
         self.testbed = testbed
         bookkeeper = keepsBooks ? try Bookkeeper(testbed) : nil

@@ -112,18 +112,6 @@ extension Run {
         try await experiment.progress(.over(faults[position].record))
     }
 
-    /// Whether a fault with a count of responses outlasts its time, for two minutes at most. A payer that backs off
-    /// after a lost response would otherwise miss the rest, and its bugs would stay hidden.
-    func awaitsPayer(_ step: Scenario.Step) async -> Bool {
-        let ofResponses = faults.filter { [.loseResponse, .delayResponse].contains($0.record.kind) }
-        guard let fault = ofResponses.first(where: { $0.record.number == step.number }),
-            fault.active.insideGateways?.count != nil, clock.now < max(fault.record.begin, timeline.origin) + 120,
-            await parties.program?.state == .active
-        else { return false }
-        // Without any hit, the program does not pay through a gateway.
-        return ofResponses.contains { testbed.workspace.gatewayFaults.hitCount(of: $0.active.number) > 0 }
-    }
-
     /// Whether a fault inside the gateways lasts, or still holds a response. Ends it when its count is used up.
     private func isAtWork(_ inside: GatewayFault, _ position: Int) async throws -> Bool {
         let files = testbed.workspace.gatewayFaults

@@ -92,7 +92,7 @@ final class Run {
             if let journal = experiment.journal { try FileStore.replace(journal, with: "") }
             return RunLoad()
         }
-        let plan = scenario.load.plan(isOpen: experiment.heals && !scenario.steps.isEmpty)
+        let plan = scenario.load.plan(isOpen: experiment.heals && (!scenario.steps.isEmpty || scenario.traps != nil))
         var configuration = try await testbed.workspace.loadConfiguration(plan: plan, asBureau: true)
         scenario.load.configure(&configuration)
         configuration.journalPath = experiment.journal
@@ -138,10 +138,6 @@ final class Run {
         guard !Task.isShuttingDownGracefully, record.lastingOutage == nil, load.isSending else { return true }
         if !hasBaseline, clock.now >= scenario.load.steady { endBaseline() }
         while let due = timeline.due(at: clock.now) {
-            if case .end = due.action, await awaitsPayer(due.step) {
-                timeline.begin(due.step.number, at: clock.now)
-                break
-            }
             switch due.action {
             case .begin: try await begin(due.step)
             case .end where experiment.heals || due.time < scenario.load.seconds ?? 0: try await end(due.step.number)
@@ -159,17 +155,18 @@ final class Run {
         if experiment.heals, !scenario.steps.isEmpty {
             guard timeline.isOver, try await hasRecovered() else { return false }
         } else if wanted.seconds == nil, wanted.payments == nil {
-            return experiment.isOver == nil && hasBaseline
+            return experiment.isOver == nil && hasBaseline && timeline.origin < .infinity
         }
         return clock.now - timeline.origin >= wanted.seconds ?? 0 && load.accepted >= wanted.payments ?? 0
     }
 
-    /// Starts the user's program when the faults at 0 are in place. The other faults wait for its first sign of life.
+    /// Starts the user's program when the faults at 0 are in place. The other faults wait for its first sign of life,
+    /// and for its traps.
     private func watchProgram() async {
         guard let program = parties.program else { return }
         await program.start(clock)
         let state = await program.state
-        if timeline.origin == .infinity, state != .starting { timeline.origin = clock.now }
+        if timeline.origin == .infinity, state == .active || state == .gone { timeline.origin = clock.now }
         if state == .gone, scenario.load.isIdle { skipped += timeline.cutShort() }
     }
 

@@ -61,7 +61,7 @@ package struct Testbed: Sendable {
         let needsGateway = scenario.steps.contains(where: \.fault.kind.needsGateways)
         var new = try NewCluster(
             plan: plan,
-            allowFaults: allowFaults
+            allowFaults: allowFaults || scenario.traps != nil
                 || scenario.steps.contains { $0.fault.kind.isInsideNode || $0.fault.kind.isInsideGateway },
             participants: participants,
             banksAuthorise: scenario.load.mix == "clearing" && scenario.load.authorise != "never",

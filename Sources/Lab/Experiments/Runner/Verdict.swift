@@ -4,7 +4,8 @@ package enum Verdict: String, CaseIterable, Codable, Sendable {
     case failed
     /// Something was not tested, or not checked.
     case unknown
-    /// The load was not fit to measure anything, or a fault of a written scenario has left no evidence.
+    /// The load was not fit to measure anything, a fault of a written scenario has left no evidence, or a user's
+    /// program was not put to the whole test.
     case inconclusive
     case valid
 

@@ -1,4 +1,5 @@
 import Glibc
+import SuanpanClearingModel
 import SuanpanCommandSupport
 import SuanpanFiles
 import SuanpanText
@@ -26,9 +27,14 @@ package struct GatewayFaultFiles: Sendable {
 
     package func removeAll() throws(Failure) { try FileStore.removeAll(folder) }
 
-    /// The faults that last, the oldest first. In a cluster that never had one, this costs one system call.
+    package func traps(of participant: ParticipantID) -> TrapFiles { TrapFiles(folder: "\(folder)/\(participant)") }
+
+    /// Whether the cluster ever had a fault or a trap at its gateways. It costs one system call.
+    package var areUsed: Bool { FileStore.exists(folder) }
+
+    /// The faults that last, the oldest first.
     package func active<Fault: Decodable>(_: Fault.Type) -> [(number: Int, fault: Fault)] {
-        guard FileStore.exists(folder) else { return [] }
+        guard areUsed else { return [] }
         return (FileStore.names("\(folder)/active") ?? []).compactMap { Int($0) }.sorted().compactMap { number in
             try? (number, JSON.decode(Fault.self, from: FileStore.bytes("\(folder)/active/\(number)")))
         }
@@ -59,12 +65,17 @@ package struct GatewayFaultFiles: Sendable {
 
     /// Returns the number of the new line, from 1; `nil` if it cannot be written.
     private func append(_ text: String, to name: String) -> Int? {
-        let file = open("\(folder)/\(name)", O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o600)
+        let line = String((text + String(repeating: " ", count: Self.lineBytes)).prefix(Self.lineBytes - 1))
+        return Self.append(line, to: "\(folder)/\(name)").map { $0 / Self.lineBytes }
+    }
+
+    /// Appends a line in one write. Returns the offset after it; `nil` if it cannot be written.
+    static func append(_ line: String, to path: String) -> Int? {
+        let file = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o600)
         guard file >= 0 else { return nil }
         defer { close(file) }
-        let line = String((text + String(repeating: " ", count: Self.lineBytes)).prefix(Self.lineBytes - 1)) + "\n"
-        guard write(file, line, Self.lineBytes) == Self.lineBytes else { return nil }
-        return lseek(file, 0, SEEK_CUR) / Self.lineBytes
+        let count = line.utf8.count + 1
+        return write(file, line + "\n", count) == count ? lseek(file, 0, SEEK_CUR) : nil
     }
 }
 

@@ -145,6 +145,7 @@ final class Authorisations: GatewayPart {
 
     private func send(_ all: [Answered], for call: Call, wait: Duration) async -> [PaymentResult] {
         let parties = call.parties
+        let trapped = TrappedRequest.current
         var results = all.map { PaymentResult.success($0.request) }
         var parts: [ParticipantID: Positioned<(Answered, Instruction)>] = [:]
         for (position, one) in all.enumerated() where one.request.outcome != .voided {
@@ -154,6 +155,10 @@ final class Authorisations: GatewayPart {
                 }
                 if one.request.isFinal { continue }
                 let record = try one.response.record(for: one.request.record)
+                if let trapped, let result = await trapped.traps.result(of: record, to: one.request, in: trapped) {
+                    results[position] = result
+                    continue
+                }
                 parts[authoriser, default: Positioned()].append((one, record), at: position)
             } catch {
                 results[position] = .failure(Problem(error))

@@ -46,20 +46,23 @@ struct Events: GatewayPart {
             _ = try await inbox.page(of: participant, after: cursor, limit: 1, wait: wait, forks: forks)
         }
         return try await pages.run(for: call.holder) {
-            let (events, next) =
+            var page =
                 if let last { try await self.events(of: participant, last: last, agents) } else {
                     try await self.events(of: participant, after: cursor, forks: forks, agents)
                 }
-            return HTTPResponse(list: "events", of: events, next: next)
+            if let trapped = TrappedRequest.current {
+                page = await trapped.traps.page(page, after: cursor, in: trapped)
+            }
+            return HTTPResponse(list: "events", of: page.events, next: page.next)
         }
     }
 
     /// The events in JSON, and the cursor after them.
-    private typealias EventPage = (events: [[UInt8]], next: EventCursor)
+    typealias Page = (events: [[UInt8]], next: EventCursor)
 
     static func isFull(_ events: [[UInt8]]) -> Bool { events.reduce(0) { $0 + $1.count } >= pageBytes }
 
-    private func events(of party: ParticipantID, last: Int, _ agents: AgentDirectory?) async throws -> EventPage {
+    private func events(of party: ParticipantID, last: Int, _ agents: AgentDirectory?) async throws -> Page {
         let page = try await inbox.page(of: party, last: last)
         let end = ContinuousClock.now + Self.billMatchTime
         var events: [[UInt8]] = []
@@ -72,7 +75,7 @@ struct Events: GatewayPart {
 
     private func events(
         of party: ParticipantID, after cursor: EventCursor?, forks: Inbox.Forks, _ agents: AgentDirectory?
-    ) async throws -> EventPage {
+    ) async throws -> Page {
         var page = try await inbox.page(of: party, after: cursor, limit: Self.eventsOfStep, forks: forks)
         if page.hasGap {
             var problem = Problem(
@@ -109,6 +112,7 @@ struct Events: GatewayPart {
             if let agents { event.addISO20022(for: party, agents, calendar, isLost: areLost) }
             return areLost ? event.lost : event
         }
+        if let trapped = TrappedRequest.current { await trapped.traps.note(events, in: trapped) }
         let repeated = context.faults?.repeatedEvents(of: events.map(\.payment.record.id)) ?? []
         return (events + repeated.map { events[$0] }).map { JSONWriter.bytes($0) }
     }

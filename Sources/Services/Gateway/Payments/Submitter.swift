@@ -54,6 +54,12 @@ final class Submitter: GatewayPart {
     ///
     /// - Returns: one result for each submission. A problem says that this call has not sent or changed anything.
     func submit(_ submissions: [Submission], wait: Duration) async -> [PaymentResult] {
+        guard let trapped = TrappedRequest.current else { return await send(submissions, wait: wait) }
+        return await trapped.traps.submit(submissions, wait: wait, in: trapped)
+    }
+
+    /// Like `submit`, but without the traps of a chaos run.
+    func send(_ submissions: [Submission], wait: Duration) async -> [PaymentResult] {
         let end = ContinuousClock.now + wait
         var results = [PaymentResult](awaiting: submissions.count)
         let parts = parts(of: submissions, wait: wait, refusingIn: &results)
@@ -120,7 +126,7 @@ final class Submitter: GatewayPart {
     }
 
     /// Adds the objections of the agreements, and syncs the messages of the submissions that have none.
-    private func store(_ submissions: [Submission]) async -> (checked: [Submission], failure: Problem?) {
+    func store(_ submissions: [Submission]) async -> (checked: [Submission], failure: Problem?) {
         let checked = await checkingAgreements(of: submissions)
         do {
             try await messages.put(

@@ -130,14 +130,12 @@ final class CallerConnection {
             let list = open?.list
             let bound = NIOLoopBound(self, eventLoop: channel.eventLoop)
             let lane = listener.lane(of: caller, isBulk: open?.isBulk == true)
-            open?.task = lane.start {
-                [respond = listener.service.respond, faults = listener.service.faults, authority] in
+            open?.task = lane.start { [respond = listener.service.respond, authority, channel] in
                 if let list, let count = try? BulkRequest(Array(buffer: request.body), list: list).count {
                     bound.eventLoop.execute { bound.value.charge(items: count) }
                 }
-                let response = await respond(request, authority)
+                let (response, fault) = await respond(request, authority) { channel.isActive }
                 if response.nextPart != nil { await connection.stream(response) }
-                let fault = faults?.fault(of: response, to: request)
                 return { bound.value.deliver(response, with: fault, on: connection) }
             }
             if listener.isStopping { drain() }

@@ -9,11 +9,11 @@ package struct GatewayService: Sendable {
     /// What the server checks every second.
     enum Check: CaseIterable { case store, cluster, certificates, rates, members }
 
-    package var respond: @Sendable (HTTPRequest, Authority) async -> HTTPResponse
+    /// Its last argument says whether the caller is still connected.
+    let respond: @Sendable (HTTPRequest, Authority, @escaping @Sendable () -> Bool) async -> FaultyResponse
     /// The longest body of a request, in bytes; `nil` = that of its route.
     package var bodyLimit: (@Sendable (HTTPRequestHead) -> Int)?
     package var checkStore: @Sendable () async throws -> Void = {}
-    var faults: (any FaultSource)?
     var checkCluster: @Sendable () async throws -> Void = {}
     var checkRates: @Sendable () throws -> Void = {}
     var checkMembers: @Sendable () async throws -> Void = {}
@@ -25,11 +25,12 @@ package struct GatewayService: Sendable {
     /// `nil` = gateway.yaml has no FX provider.
     var provider: @Sendable () -> FXProvider.Status? = { nil }
 
-    package init(respond: @escaping @Sendable (HTTPRequest, Authority) async -> HTTPResponse) { self.respond = respond }
+    package init(respond: @escaping @Sendable (HTTPRequest, Authority) async -> HTTPResponse) {
+        self.respond = { request, caller, _ in (await respond(request, caller), nil) }
+    }
 
     init(_ gateway: Gateway) {
-        respond = gateway.respond
-        faults = gateway.context.faults
+        respond = gateway.respondWithFaults
         checkStore = gateway.messages.check
         checkCluster = gateway.checkCluster
         checkRates = gateway.checkRates

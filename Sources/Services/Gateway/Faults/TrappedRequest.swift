@@ -1,0 +1,63 @@
+import SuanpanClearingModel
+import SuanpanFaults
+import SuanpanGatewayModel
+import SuanpanHTTP
+
+/// A request of the program of a chaos run, while it is served. Only the actor `Traps` uses its variables.
+final class TrappedRequest: @unchecked Sendable {
+    /// What a program gets in place of the usual response.
+    enum Effect: Equatable {
+        /// One item has 202, or a problem with this HTTP status.
+        case unknown, problem(Int)
+        /// The whole request gets this HTTP status, and has no effect.
+        case refusal(Int)
+        /// The connection closes, or the response is late.
+        case lost, late
+
+        var hitsAllItems: Bool {
+            switch self {
+            case .unknown, .problem: false
+            case .refusal, .lost, .late: true
+            }
+        }
+
+        /// The result of the item that it hits; `nil` = the usual one.
+        func result(unknown: PaymentView) -> PaymentResult? {
+            switch self {
+            case .unknown, .lost: .success(unknown)
+            case .problem(let status), .refusal(let status): .failure(Problem(HTTPError.injected(status)))
+            case .late: nil
+            }
+        }
+    }
+
+    /// The owners of payments, answers and events find the request here, whatever its route and format.
+    @TaskLocal static var current: TrappedRequest?
+
+    let http: HTTPRequest
+    let caller: Authority
+    let gateway: Gateway
+    let traps: Traps
+    let isConnected: @Sendable () -> Bool
+    var kind = ProgramRequest.Kind.other
+    /// By the payment that each has hit. A poll's effect has `TransactionID.none`.
+    var effects: [TransactionID: Effect] = [:]
+    /// Whether it has set a trap for one of its items.
+    var hasSetTrap = false
+    /// The credits in the page of a poll for events.
+    var credits: [Event] = []
+
+    init(
+        _ http: HTTPRequest, from caller: Authority, at gateway: Gateway, traps: Traps,
+        isConnected: @escaping @Sendable () -> Bool
+    ) {
+        self.http = http
+        self.caller = caller
+        self.gateway = gateway
+        self.traps = traps
+        self.isConnected = isConnected
+    }
+
+    /// At most one effect hits the whole request.
+    var effectOnAll: (key: TransactionID, value: Effect)? { effects.first { $0.value.hitsAllItems } }
+}
