@@ -70,6 +70,77 @@ extension RealProcesses {
         try cluster.expectValidAudit()
     }
 
+    @Test func aProgramInAnotherNetworkReachesOnlyTheGateway() throws {
+        let cluster = try LocalCluster(ownNetwork: true)
+        defer { cluster.end() }
+        func shell(_ script: String) throws -> Outcome {
+            let variables = #"eval "$("$0" cluster env --dir "$1")"; "#
+            return try cluster.launch(["sh", "-ec", variables + script, LocalCluster.binary(), cluster.directory])
+                .wait()
+        }
+        func openAddresses() throws -> [Substring] {
+            let listing = try cluster.launch(["ss", "-Hltn"]).wait().out
+            return listing.matches(of: /(\S+):[0-9]+\s/).map(\.1).filter { !$0.hasPrefix("127.") }
+        }
+        let link = """
+            mount -t tmpfs none /run && ip netns add program
+            ip link add host type veth peer name eth0 netns program
+            ip address add 192.0.2.1/24 dev host && ip link set host up
+            ip -n program address add 192.0.2.2/24 dev eth0 && ip -n program link set eth0 up
+            echo '127.0.0.1 localhost\n192.0.2.1 clearing' >/run/hosts && mount --bind /run/hosts /etc/hosts
+            """
+        let linked = try cluster.launch(["sh", "-ec", link]).wait()
+        try #require(linked.code == 0, "\(linked)")
+        let pay = """
+            https_proxy=http://192.0.2.1:1 nsenter --net=/run/netns/program \
+            curl -sS --cacert "$SUANPAN_CA" --cert "$SUANPAN_CERT" --key "$SUANPAN_KEY" -w '%{url}' \
+            -X PUT "$SUANPAN_GATEWAY/v1/payments/3001-3001-$SUANPAN_DAY-1" \
+            -d '{"amount": "1", "currency": "CNY", "creditor": {"participant": 3002}}'
+            """
+        let up = ["cluster", "up", "--detach"] + Self.single
+        for (host, address) in [("clearing", "0.0.0.0"), ("192.0.2.1", "192.0.2.1")] {
+            let started = try cluster.mustRun(up + ["--gateway-host", host, "--card-link"])
+            #expect(!started.error.contains("exited"), "the gateway and the issuer need different ports: \(started)")
+            let paid = try shell(pay)
+            #expect(paid.out.contains("accepted") && paid.out.contains("https://\(host):"), "\(paid)")
+            #expect(try openAddresses() == [address[...]])
+            #expect(try cluster.gateway(as: 3001).get("/v1/caller").status == 200, "on loopback")
+            try cluster.down()
+        }
+        try cluster.mustRun(up)
+        #expect(try openAddresses() == [])
+        #expect(try cluster.run(up + ["--gateway-host", "clearing"]).error.contains("cannot change a running cluster"))
+    }
+
+    @Test func aTestSeesItsRequestsAndWhatHasChanged() throws {
+        let cluster = try LocalCluster.up(nodes: 1, shards: 1, gateways: 1, "--allow-faults")
+        defer { cluster.end() }
+        let bank = try cluster.gateway(as: 3001)
+        let file = "logs/gateway-1-requests.log"
+        try #require(truncate("\(cluster.path)/\(file)", 17 << 20) == 0)
+        try cluster.mustRun(["cluster", "lose-response"])
+        let order = #"{"amount": "1", "currency": "CNY", "creditor": {"participant": 3002}}"#
+        #expect(try bank.put("/v1/payments/\(bank.id("Zoe"))", order).status == 0)
+        let items = ["66", "9999000043"].map { account in
+            """
+            {"id": "\(bank.id("Zoe\(account)"))", "amount": "1", "currency": "CNY",
+            "creditor": {"participant": 3002, "account": "\(account)", "name": "Zoe"}}
+            """
+        }
+        _ = try bank.post("/v1/payments", #"{"payments": [\#(items.joined(separator: ","))]}"#)
+        try eventually("the last request") { cluster.text(file).contains(#"reason="1 accepted, 1 invalid""#) }
+        #expect(cluster.text(file).utf8.count < 1 << 20, "a full file begins anew")
+        for target in ["all", "gateway:1"] {
+            let log = try cluster.mustRun(["cluster", "logs", target]).out
+            #expect(log.contains("reason=accepted status=200 undelivered=injectedFault") && !log.contains("Zoe"))
+        }
+
+        let openNext = ["window", "calendar", "open-next"]
+        #expect(try cluster.mustRun(openNext).out.hasPrefix("changed"))
+        #expect(try !cluster.mustRun(openNext).out.contains("changed"))
+        #expect(try cluster.mustRun(openNext + ["--json"]).json["isChanged"] as? Bool == false)
+    }
+
     @Test func upCanBeRepeated() throws {
         let cluster = try LocalCluster()
         defer { cluster.end() }

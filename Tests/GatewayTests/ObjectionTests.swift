@@ -44,6 +44,39 @@ struct ObjectionTests {
         #expect(try network.debits(of: 20) == (side == "nobody" ? 2_001 : 0))
     }
 
+    @Test func aNewPaymentWithATestAccountMustAskABank() throws {
+        let network = try TestNetwork()
+        defer { network.end() }
+        let bank = try network.gateway(as: 3001, hasTestAccounts: true)
+        let deployed = try network.gateway(as: 3001, number: 2)
+        func order(_ more: String = "") -> String { GatewayCaller.order(1, to: 3002, account: "9999000043", more) }
+        func pay(_ reference: String, _ order: String, at gateway: GatewayCaller) throws -> String {
+            try gateway.put("/v1/payments/\(bank.id(reference))?wait=60", order).summary
+        }
+        let plain = GatewayCaller.order(1, to: 3002)
+        #expect(try pay("1", order(), at: bank) == "422 invalid")
+        #expect(try pay("1", plain.replacing("11", with: "9999000040"), at: bank) == "422 invalid")
+        #expect(try bank.put("/v1/payments/\(bank.id("1"))/cancellation").summary == "200 voided")
+        #expect(try pay("1", order(), at: bank) == "200 voided")
+
+        let resuming = order(#""resumes": "\#(bank.id("1"))","#)
+        #expect(try pay("2", resuming, at: bank) == "422 invalid")
+        for (reference, order) in [("3", resuming), ("4", order())] {
+            #expect(try pay(reference, order, at: deployed) == "200 accepted")
+            #expect(try pay(reference, order, at: bank) == "200 accepted", "an id keeps its outcome")
+        }
+        network.stop(gateway: 2)
+
+        let asking = order(#""authorisedBy": "creditor","#)
+        let items = [("4", order()), ("5", order()), ("6", plain), ("7", asking)].map { (bank.id($0), $1) }
+        let results = try bank.post("/v1/payments?wait=60", Bulk.payments(items)).items().map(\.result)
+        #expect(results == ["accepted", "invalid", "accepted", "creditorAccountClosed"])
+        #expect(try network.debits(of: 3001) == 3)
+
+        let debit = try network.gateway(as: 3).put("/v1/payments/20-3-\(bank.day.compactText)-1?wait=0", order())
+        #expect(debit.summary == "202 reserved", "the debtor is asked by default")
+    }
+
     @Test(arguments: ["CdtrAgt", "DbtrAgt"])
     func aSponsorPassesNoBlockAtItsIndirectParticipant(role: String) throws {
         let network = try TestNetwork()

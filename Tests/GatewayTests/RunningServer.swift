@@ -21,7 +21,23 @@ final class RunningServer: Sendable {
         var cancelled = 0
         var storeDelay = Duration.zero
         var storeError: (any Error)?
+        var requestLog: [[String: String]] = []
         var task: Task<Void, any Error>?
+    }
+
+    private struct Recorder: LogHandler {
+        let server: RunningServer
+        var metadata: Logger.Metadata = [:]
+        var logLevel = Logger.Level.info
+
+        subscript(metadataKey key: String) -> Logger.Metadata.Value? {
+            get { metadata[key] }
+            set { metadata[key] = newValue }
+        }
+
+        func log(event: LogEvent) {
+            server.state.withLock { $0.requestLog.append(event.metadata?.mapValues(\.description) ?? [:]) }
+        }
     }
 
     static let cluster = ClusterID(high: 1, low: 2)
@@ -46,12 +62,13 @@ final class RunningServer: Sendable {
         change(&limits)
         var service = GatewayService { await running.respond(to: $0, from: $1) }
         service.bodyLimit = { $0.method == .POST ? 100_000 : 10 }
+        service.requestLog = Logger(label: "test") { _ in Recorder(server: running) }
         service.checkStore = {
             try await Task.sleep(for: running.state.withLock { $0.storeDelay })
             if let error = running.state.withLock({ $0.storeError }) { throw error }
         }
         let server = GatewayServer(
-            service: service, host: "127.0.0.1", port: 0, adminPort: 0,
+            service: service, hosts: ["127.0.0.1"], port: 0, adminPort: 0,
             credentials: { running.state.withLock({ $0.credentials }) }, cluster: cluster, limits: limits,
             log: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
         let task = Task {
@@ -116,6 +133,9 @@ final class RunningServer: Sendable {
     func admin(_ path: String) async throws -> HTTPResponse {
         try await HTTPClient.get(path, port: UInt16(state.withLock({ $0.ports.admin })), timeout: .seconds(300))
     }
+
+    /// The values of one field in the lines of the request log that have it.
+    func logged(_ field: String) -> [String] { state.withLock { $0.requestLog.compactMap { $0[field] } } }
 
     func awaitMetric(_ line: String) async throws {
         try await Self.until { try await admin("/metrics").text.contains("\nsuanpan_gateway_\(line)\n") }

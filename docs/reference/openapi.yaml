@@ -1265,7 +1265,9 @@ components:
     Text: {type: [string, "null"], description: Remittance information., maxLength: 420}
     AuthorisedBy:
       type: string
-      description: Who approves the payment. By default the debtor does, unless it sends the payment itself.
+      description: |
+        Who approves the payment. By default the debtor does, unless it sends the payment itself. In a local test
+        cluster, a new payment gets 422 if it names a test account, such as 9999000043, and nobody approves it.
       enum: [nobody, debtor, creditor]
     AuthorisationTimeout:
       type: integer

@@ -66,6 +66,7 @@ nav:
       - operating/capacity-planning.md
   - Integrate:
       - test-your-integration.md
+      - test-from-a-container.md
       - small-bank.md
       - products.md
   - Operate:

@@ -147,6 +147,8 @@ package struct Supervision: Codable, Sendable {
     var restarting: NodeID?
     /// The CPU limit of each node in cores; `nil` = none.
     package internal(set) var cpus: Double?
+    /// `nil` = the gateways listen only on loopback. No file keeps it, so it ends with the supervisor.
+    package internal(set) var gatewayHost: GatewayHost?
     /// Whether the nodes run on other machines. Then none of them is a child.
     var isElsewhere = false
     var phase = Phase.new

@@ -43,6 +43,8 @@ extension Supervisor {
             // The console's log has its access token.
             try FileStore.makeDirectory(workspace.logDirectory, mode: 0o700)
             let executable = try programPath(of: child)
+            var arguments = child.arguments(in: workspace)
+            if child.gateway != nil, let host = await now.gatewayHost { arguments += ["--host", host.address] }
             let path = child.log(in: workspace)
             let log = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o644)
             guard log >= 0 else { throw Failure.file(path: path, action: "open", code: errno) }
@@ -51,7 +53,7 @@ extension Supervisor {
             // Ctrl-C must reach only the supervisor.
             if program.hasOwnSession { options.createSession = true } else { options.processGroupID = 0 }
             let result = try await Subprocess.run(
-                .path(FilePath(executable)), arguments: Arguments(child.arguments(in: workspace)),
+                .path(FilePath(executable)), arguments: Arguments(arguments),
                 environment: .inherit.updating([.init(stringLiteral: Self.variable): "\(getpid())"]),
                 platformOptions: options, input: .none, output: .sequence,
                 error: .fileDescriptor(FileDescriptor(rawValue: log), closeAfterSpawningProcess: true)

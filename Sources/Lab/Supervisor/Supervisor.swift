@@ -77,7 +77,7 @@ package actor Supervisor {
     /// - Throws: `Failure.takenOver` if another command has stopped the cluster, which cancels `body`.
     package static func run<Value: Sendable>(
         _ workspace: Workspace, creating new: NewCluster? = nil, cpus: Double? = nil, program: Program = .own,
-        isElsewhere: Bool = false,
+        isElsewhere: Bool = false, gatewayHost: GatewayHost? = nil,
         progress: @escaping @Sendable (String) -> Void = { _ in },
         body: @escaping @Sendable (SupervisorClient) async throws -> Value
     ) async throws -> Value {
@@ -95,6 +95,7 @@ package actor Supervisor {
         let ports = PortReservation()
         defer { withExtendedLifetime(ports) {} }
         if let new { try await onThread { try workspace.create(new, ports: ports, progress: progress) } }
+        if let gatewayHost { try await supervisor.openGateways(at: gatewayHost) }
         if let cpus { try await supervisor.limitCPU(cpus) }
         return try await supervisor.supervise { try await body(SupervisorClient(workspace, progress: progress)) }
     }
@@ -108,6 +109,12 @@ package actor Supervisor {
     func requireNodesHere(_ node: NodeID? = nil) throws(Failure) {
         let isConnected = try workspace.state().seeds != nil
         if now.isElsewhere || isConnected { try workspace.requireNodesHere(node: node) }
+    }
+
+    private func openGateways(at host: GatewayHost) throws {
+        try requireNodesHere()
+        try workspace.certify(host)
+        now.gatewayHost = host
     }
 
     private func limitCPU(_ cpus: Double) async throws {

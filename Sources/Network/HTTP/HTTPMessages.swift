@@ -61,6 +61,8 @@ package struct HTTPResponse: Sendable {
     /// Makes the next part of a body that is too long for memory, or returns `nil` at its end. `body` is the first
     /// part. Only `HTTPConnection.stream` sends the others.
     package var nextPart: (@Sendable () async throws -> ByteBuffer?)?
+    /// What the body says, in a few words for a log. It is not sent, and must have no text of the caller's.
+    package var reason: String?
 
     package var text: String { String(buffer: body) }
     package var bytes: ByteBufferView { body.readableBytesView }
@@ -73,6 +75,12 @@ extension HTTPResponse {
 
     package init(_ body: ByteBuffer, type: String, status: HTTPResponseStatus) {
         self.init(status: status, headers: ["Content-Type": type], body: body)
+    }
+
+    package func with(reason: String?) -> HTTPResponse {
+        var response = self
+        response.reason = reason
+        return response
     }
 
     /// The response to a refused request, with `text` as its body.

@@ -12,6 +12,8 @@ package struct HTTPRoutes<Route> {
         self.routes = Array(routes.values)
     }
 
+    package var keys: [String] { table.keys }
+
     /// - Returns: the route, and the decoded part of the path for each `*`.
     /// - Throws: 404 if no route has the path, and 405 if none has it with this method. 400 if the path or the query
     ///   cannot be decoded, or if the query repeats a name.
@@ -115,7 +117,7 @@ extension Substring {
     /// Undoes percent-encoding. Foundation would let a wrong escape pass as text.
     ///
     /// - Parameter plus: what a `+` means.
-    func decoded(plus: Unicode.Scalar = "+") throws(HTTPError) -> String {
+    package func decoded(plus: Unicode.Scalar = "+") throws(HTTPError) -> String {
         var text = self
         guard text.withUTF8({ $0.contains(UInt8(ascii: "%")) || $0.contains(UInt8(ascii: "+")) }) else {
             return String(self)

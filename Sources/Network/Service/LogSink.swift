@@ -17,6 +17,8 @@ package final class LogSink: Sendable {
         /// The most lines in one window, over all messages.
         package var limit = 1_000
         package var window = MonotonicTime.Span.seconds(10)
+        /// A longer file is emptied before the next lines. It must be open for appending. `nil` = no limit.
+        package var fileBytes: Int?
         package init() {}
     }
 

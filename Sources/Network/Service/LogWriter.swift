@@ -152,6 +152,9 @@ struct LogWriter {
 
     /// Writes the buffer. If the file accepts no more bytes, the rest is lost.
     mutating func flush() {
+        if let most = options.fileBytes, !buffer.isEmpty, lseek(descriptor, 0, SEEK_END) > most {
+            _ = ftruncate(descriptor, 0)
+        }
         var offset = 0
         while offset < buffer.count {
             let done = buffer.withUnsafeBytes { Glibc.write(descriptor, $0.baseAddress! + offset, $0.count - offset) }

@@ -12,6 +12,7 @@ import SuanpanHTTP
 import SuanpanISO20022
 import SuanpanSQL
 import SuanpanService
+import SuanpanText
 import SuanpanWorkspace
 
 /// Assembles a gateway from the files of a workspace, and runs it.
@@ -26,7 +27,7 @@ package struct GatewayProcess: Sendable {
     /// The folder with ISO's XSD files.
     package var schemas: String?
     /// Whether a supervisor has chosen the options, so that no error should tell the user to change them. Only
-    /// such a gateway, of a local cluster, obeys test accounts and takes injected faults.
+    /// such a gateway, of a local cluster, obeys test accounts, takes injected faults and logs its requests.
     package var isSupervised = false
 
     package init(_ workspace: Workspace, number: Int, host: String, adminHost: String) {
@@ -96,10 +97,16 @@ package struct GatewayProcess: Sendable {
                 hasTestAccounts: isSupervised,
                 faults: isSupervised ? SupervisedFaults(workspace) : nil, log: log)
         }
+        let requests = isSupervised ? requestSink(format: file.logFormat) : nil
+        defer { requests?.flush() }
+        var requestLog = requests.map { sink in Logger(label: "suanpan") { _ in AsyncLogHandler(sink: sink) } }
+        requestLog?[metadataKey: "gateway"] = "\(number)"
+        // The commands of a local cluster call its gateways on loopback.
+        let hosts = try isSupervised && !GatewayHost(host).includesLoopback ? [host, "127.0.0.1"] : [host]
         let server = GatewayServer(
-            gateway: gateway, host: host, port: ports.https, adminHost: adminHost, adminPort: ports.admin,
+            gateway: gateway, hosts: hosts, port: ports.https, adminHost: adminHost, adminPort: ports.admin,
             credentials: { try workspace.credentials(Certificates.gatewayServer, of: "gateway-\(number)") },
-            cluster: topology.cluster, requestsPerSecond: file.requestsPerSecond, log: log)
+            cluster: topology.cluster, requestsPerSecond: file.requestsPerSecond, log: log, requestLog: requestLog)
         let (listening, sink) = AsyncStream.makeStream(of: Int.self)
         try await withThrowingTaskGroup { [roster] group in
             group.addTask {
@@ -114,6 +121,18 @@ package struct GatewayProcess: Sendable {
         }
     }
 
+    /// Requests have a file of their own, so that they push no warning out. `nil` = it cannot be opened.
+    private func requestSink(format: LogFormat) -> LogSink? {
+        var options = LogSink.Options()
+        options.format = format
+        options.fileBytes = 16 << 20
+        // The server limits the rate itself, before it has paid for a line.
+        options.burst = .max
+        options.limit = .max
+        let file = open(workspace.requestLog(ofGateway: number), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o644)
+        return file < 0 ? nil : LogSink(descriptor: file, options: options)
+    }
+
     /// The gateway's ports. Throws if one of them is in use.
     private func ports() throws -> (https: Int, admin: Int) {
         let kept =
@@ -121,7 +140,7 @@ package struct GatewayProcess: Sendable {
         let https = port ?? Int(kept?.port ?? PortBlock.firstBase)
         let admin = adminPort ?? kept.map { Int($0.admin) } ?? (https == 0 ? 0 : https + 10)
         for (address, port, flag) in [(host, https, "--port"), (adminHost, admin, "--admin-port")] {
-            let code = address.contains(":") ? 0 : PortProbe.blocker(address, UInt16(port))
+            let code = PortProbe.blocker(address, UInt16(port))
             guard code != 0 else { continue }
             let remedy =
                 isSupervised

@@ -5,25 +5,24 @@ import Synchronization
 
 /// Tests ports.
 package enum PortProbe {
-    /// Tests whether this process can listen on an IPv4 address and port now. Returns 0, or the `errno` that says why
-    /// not.
+    /// Tests whether this process can listen on an IP address and port now. Returns 0, or the `errno` that says why
+    /// not. A name stands for all IPv4 addresses.
     package static func blocker(_ address: String, _ port: UInt16) -> Int32 {
-        let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue) | Int32(SOCK_CLOEXEC.rawValue), 0)
+        var hints = addrinfo()
+        hints.ai_flags = AI_NUMERICHOST
+        var found: UnsafeMutablePointer<addrinfo>?
+        getaddrinfo(TopologyFile.isNumericAddress(address) ? address : "0.0.0.0", "\(port)", &hints, &found)
+        guard let target = found?.pointee else { return EADDRNOTAVAIL }
+        defer { freeaddrinfo(found) }
+        let descriptor = socket(target.ai_family, Int32(SOCK_STREAM.rawValue) | Int32(SOCK_CLOEXEC.rawValue), 0)
         guard descriptor >= 0 else { return errno }
         defer { close(descriptor) }
         var yes: Int32 = 1
         // The nodes set this option too. With it, a port is free although its last connection is still in TIME_WAIT.
         setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &yes, socklen_t(MemoryLayout<Int32>.size))
-        var target = sockaddr_in()
-        target.sin_family = sa_family_t(AF_INET)
-        target.sin_port = port.bigEndian
-        inet_pton(AF_INET, address, &target.sin_addr)
         // `bind` fails if another socket listens there. Do not call `listen`: a node that starts at the same moment
         // would find its port in use, and end.
-        return withUnsafeBytes(of: target) { bytes in
-            let generic = bytes.assumingMemoryBound(to: sockaddr.self).baseAddress!
-            return bind(descriptor, generic, socklen_t(bytes.count)) == 0 ? 0 : errno
-        }
+        return bind(descriptor, target.ai_addr, target.ai_addrlen) == 0 ? 0 : errno
     }
 }
 

@@ -91,8 +91,10 @@ struct Call: Sendable {
         try quota.take(count, for: holder)
         defer { quota.release(count, of: holder) }
         let items = bulk.items(Body.self)
-        let response = await BulkResponse(ids: items.map { try? $0.id.get() }, results: work(items, wait))
+        let results = await work(items, wait)
+        let response = BulkResponse(ids: items.map { try? $0.id.get() }, results: results)
         return HTTPResponse(json: response, status: response.needsRetry ? .accepted : .ok)
+            .with(reasons: results.map(\.reason))
     }
 }
 
@@ -113,6 +115,7 @@ extension HTTPResponse {
 
     init(_ problem: Problem) {
         self.init(json: problem, type: "application/problem+json", status: .init(statusCode: problem.status))
+        reason = problem.code.rawValue
         if [.tooManyRequests, .unavailable].contains(problem.code) { headers.add(name: "Retry-After", value: "1") }
     }
 
@@ -129,6 +132,13 @@ extension HTTPResponse {
     init(only results: [PaymentResult]) throws { self.init(try results[0].get()) }
 
     /// 200 if the outcome is final, otherwise 202.
-    init(_ payment: PaymentView) { self.init(json: payment, status: payment.isFinal ? .ok : .accepted) }
-    init(_ notice: NoticeView) { self.init(json: notice, status: notice.isFinal ? .ok : .accepted) }
+    init(_ payment: PaymentView) {
+        self.init(json: payment, status: payment.isFinal ? .ok : .accepted)
+        reason = payment.reason
+    }
+
+    init(_ notice: NoticeView) {
+        self.init(json: notice, status: notice.isFinal ? .ok : .accepted)
+        reason = notice.outcome?.name
+    }
 }

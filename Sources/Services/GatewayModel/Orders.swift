@@ -33,6 +33,11 @@ package struct PaymentOrder: Sendable {
         self.text = text
     }
 
+    /// Who is asked if the order has this id.
+    package func authoriser(of id: PaymentID) -> AuthorisingSide {
+        authorisedBy ?? (id.transaction.debtor == id.transaction.instructing ? .nobody : .debtor)
+    }
+
     /// A payment to an account.
     package func submission(_ id: PaymentID, key: AccountKey) throws -> Submission {
         guard let payee = creditor?.participant else {
@@ -49,7 +54,6 @@ package struct PaymentOrder: Sendable {
     package func submission(
         _ id: PaymentID, completing record: Instruction, bill: String? = nil, key: AccountKey
     ) throws -> Submission {
-        let payer = id.transaction.debtor
         let sender = id.transaction.instructing
         let customer = try id.customer(debtor)
         guard resumes?.transaction.instructing ?? sender == sender, resumes?.transaction != id.transaction else {
@@ -57,8 +61,7 @@ package struct PaymentOrder: Sendable {
         }
         var record = record
         record.agreement = agreement ?? 0
-        let side = authorisedBy ?? (payer == sender ? .nobody : .debtor)
-        record.requestAuthorisation(by: side, timeout: authorisationTimeout)
+        record.requestAuthorisation(by: authoriser(of: id), timeout: authorisationTimeout)
         var message = Message(
             id: id, amount: amount, currency: currency, debtor: customer, creditor: creditor, text: text)
         message.resumes = resumes

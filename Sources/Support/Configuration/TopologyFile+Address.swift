@@ -31,7 +31,7 @@ extension TopologyFile {
     }
 
     /// Why this is no host name (RFC 1123, section 2.1); `nil` if it is one.
-    private static func faultOfName(_ text: String) -> String? {
+    package static func faultOfName(_ text: String) -> String? {
         if let strange = text.firstMatch(of: #/[^A-Za-z0-9.-]/#) { return "it has '\(strange.output)'" }
         let parts = text.split(separator: ".", omittingEmptySubsequences: false)
         if parts.contains(where: \.isEmpty) { return "it has an empty label" }

@@ -13,13 +13,15 @@ struct ClusterLogs: AsyncParsableCommand {
             Each line begins with its node's id, or g1 for gateway 1, unless it is JSON or you choose one log. \
             A node on another machine has only its last lines, about 1,500, and none from before its start.
 
+            The gateways of a local cluster also log their requests, with status and reason.
+
             Example:
               suanpan cluster logs leader:1 --lines 5
             """)
 
     @OptionGroup var location: WorkspaceOptions
     @Argument(
-        help: "The nodes, as in 'suanpan cluster kill': for example 3, site:Beijing or leader:1. Or 'gateways'.",
+        help: "The nodes, as in 'suanpan cluster kill': 3, site:Beijing or leader:1. Or gateway:1, or gateways.",
         completion: .targets)
     var target = "all"
     @Flag(help: "Print new lines until Ctrl-C, across restarts.") var follow = false
@@ -28,13 +30,18 @@ struct ClusterLogs: AsyncParsableCommand {
 
     func run() async throws {
         let workspace = location.workspace
-        let nodes = target == "gateways" ? [] : try await Target.read(target).nodes(in: workspace.survey())
+        let nodes =
+            target.wholeMatch(of: /gateways?|gateway:[0-9]+/) != nil
+            ? [] : try await Target.read(target).nodes(in: workspace.survey())
         try await untilInterrupted { try await show(nodes, in: workspace) }
     }
 
     private func show(_ nodes: [NodeID], in workspace: Workspace) async throws {
-        let gateways = ["all", "gateways"].contains(target) ? try workspace.supervisedGateways() : []
-        if nodes.isEmpty, gateways.isEmpty { throw Failure.noGateways }
+        let all = try workspace.supervisedGateways()
+        let gateways = all.filter { ["all", "gateway", "gateways", "gateway:\($0)"].contains(target) }
+        if nodes.isEmpty, gateways.isEmpty {
+            throw all.isEmpty ? .noGateways : Failure(.noSuchTarget, "there is no \(target): 'gateways' shows all")
+        }
         var logs = NodeLogs(nodes, gateways: gateways, of: workspace.admin, lines: lines)
         let text = await logs.next(asJSON: json)
         if !text.isEmpty { Terminal.out(lines: Array(text.utf8)) }

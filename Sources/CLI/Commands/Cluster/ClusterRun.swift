@@ -75,6 +75,8 @@ struct ClusterEnv: AsyncParsableCommand {
             They name the gateway, the nodes, two participants with their certificates, the business day and the \
             workspace. A shell takes them with eval "$(suanpan cluster env)". See docs/test-your-integration.md.
 
+            The gateway's host is added to what no_proxy and NO_PROXY have for this command.
+
             Example:
               suanpan cluster env
             """)
@@ -83,7 +85,8 @@ struct ClusterEnv: AsyncParsableCommand {
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
-        let variables = try await ProgramEnvironment(location.workspace).variables
+        let workspace = location.workspace
+        let variables = try await ProgramEnvironment(workspace, host: workspace.supervision()?.gatewayHost).variables
         let lines = variables.map { "export \($0.key)=\($0.value.shellWord)\n" }.sorted()
         // As bytes, because a line must not be wrapped to the terminal's width.
         Terminal.out(lines: Array((output.json ? JSON.text(variables) + "\n" : lines.joined()).utf8))

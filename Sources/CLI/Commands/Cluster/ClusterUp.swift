@@ -1,5 +1,6 @@
 import ArgumentParser
 import ServiceLifecycle
+import SuanpanAdmin
 import SuanpanCommandSupport
 import SuanpanFiles
 import SuanpanSupervisor
@@ -27,6 +28,9 @@ struct ClusterUp: AsyncParsableCommand {
 
             With --cpus, each node has a fixed CPU limit, so the others gain no CPU when a node dies. This needs root.
 
+            With --gateway-host, other containers reach the gateway until the cluster stops. It listens on that IP \
+            address too, or on all if you give a name. See docs/test-from-a-container.md.
+
             Examples:
               suanpan cluster up --detach --console
               suanpan cluster up --nodes 1 --dir small
@@ -35,6 +39,8 @@ struct ClusterUp: AsyncParsableCommand {
     @OptionGroup var location: WorkspaceOptions
     @OptionGroup var cluster: NewClusterOptions
     @Option(help: "The CPU limit of each node in cores, as in 0.4 (default: no limit).") var cpus: Double?
+    @Option(help: "The name or IP address by which other containers call the gateway (default: only loopback).")
+    var gatewayHost: String?
     @Flag(help: "Leave the cluster running in the background, and return.") var detach = false
     @Flag(help: "Print the status as JSON once the cluster is ready.") var json = false
     @OptionGroup var page: ConsoleOptions
@@ -58,10 +64,15 @@ struct ClusterUp: AsyncParsableCommand {
         let hadWorkspace = FileStore.names(workspace.root) != nil
         let new = workspace.hasCluster ? nil : try cluster.request(allowingFaults: true)
         if new == nil { try cluster.requireMatch(with: workspace) }
+        let host = try gatewayHost.map { try GatewayHost($0) }
+        if host != nil, try new == nil ? workspace.state().gateways.isEmpty : cluster.gateways == 0 {
+            throw Failure.noGateways
+        }
         let isStarted = Atomic(false)
         do {
-            try await Supervisor.run(workspace, creating: new, cpus: cpus, progress: { Terminal.note($0) }) {
-                supervisor in
+            try await Supervisor.run(
+                workspace, creating: new, cpus: cpus, gatewayHost: host, progress: { Terminal.note($0) }
+            ) { supervisor in
                 let exitCode = try await start(supervisor, isNew: new != nil)
                 guard !Task.isCancelled else { throw Abandoned() }
                 isStarted.store(true, ordering: .relaxed)
@@ -81,12 +92,12 @@ struct ClusterUp: AsyncParsableCommand {
             Terminal.note("another command has stopped the cluster")
         } catch let failure as Failure where failure.code == .alreadyRunning {
             guard let running = try workspace.supervision() else { throw failure }
-            try await join(running)
+            try await join(running, host: host)
         }
     }
 
     /// Waits until the cluster of another supervisor is ready, and prints its status.
-    private func join(_ running: Supervision) async throws {
+    private func join(_ running: Supervision, host: GatewayHost?) async throws {
         try workspace.requireNodesHere()
         try cluster.requireMatch(with: workspace)
         let state = try workspace.state()
@@ -94,6 +105,7 @@ struct ClusterUp: AsyncParsableCommand {
             ("--ports", cluster.ports.map { base in !state.nodes.contains { Int($0.port) == Int(base) + 1 } }),
             ("--allow-faults", cluster.allowFaults.map { $0 != state.allowFaults }),
             ("--cpus", cpus.map { $0 != running.cpus }),
+            ("--gateway-host", host.map { $0 != running.gatewayHost }),
         ]
         if let (flag, _) = changes.first(where: { $0.1 == true }) {
             throw Failure(.alreadyRunning, "\(flag) cannot change a running cluster: 'suanpan cluster down' stops it")
@@ -117,6 +129,9 @@ struct ClusterUp: AsyncParsableCommand {
         // An older workspace lacks the file. A full disk must not keep the cluster from starting.
         try? workspace.ignoreInGit()
         try await supervisor.up()
+        if let host = try workspace.supervision()?.gatewayHost, let first = try workspace.state().gateways.first {
+            Terminal.note("for other containers, the gateway is \(host.url(port: first.port)), on \(host.address)")
+        }
         // The last node may need a moment longer than the leaders.
         try? await supervisor.awaitHealth(timeout: .seconds(3))
         let status = try await supervisor.status()

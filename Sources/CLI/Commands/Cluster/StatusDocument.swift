@@ -22,9 +22,8 @@ struct StatusDocument: Encodable {
         try fields.encode(certificates, forKey: .certificates)
         try fields.encodeIfPresent((try? workspace.supervision())?.consoleAddress, forKey: .console)
         if let cards = try? workspace.supervisedCards() {
-            let host = Workspace.cardHost
-            try fields.encode(
-                ["issuer": "\(host):\(cards.issuer)", "admin": "http://\(host):\(cards.admin)"], forKey: .cardLink)
+            let admin = "http://\(Workspace.cardHost):\(cards.admin)"
+            try fields.encode(["issuer": "\(workspace.issuerAddress(of: cards))", "admin": admin], forKey: .cardLink)
         }
     }
 

@@ -36,8 +36,15 @@ struct CardNetworkOptions: ParsableArguments {
             throw Failure.usage("this cluster has no card network of its own: give --network")
         }
         guard let own, own.network == id else { return (id, nil, nil) }
-        let host = Workspace.cardHost
-        return (id, CardAddress(host: host, port: own.issuer), CardAddress(host: host, port: own.admin))
+        return (id, workspace.issuerAddress(of: own), CardAddress(host: Workspace.cardHost, port: own.admin))
+    }
+}
+
+extension Workspace {
+    /// With `--gateway-host`, the gateway may hold its HTTPS port on every address. Its admin port's number stays free.
+    func issuerAddress(of cards: (network: ParticipantID, issuer: Int, admin: Int)) -> CardAddress {
+        (try? supervision())?.gatewayHost == nil
+            ? CardAddress(host: Self.cardHost, port: cards.issuer) : CardAddress(host: "127.0.0.3", port: cards.admin)
     }
 }
 

@@ -31,18 +31,25 @@ struct DirectoryResult: Encodable {
     var directoryVersion: DirectoryVersion?
     /// Whether every shard uses the changes.
     var isApplied = false
+    /// Of the calendar: whether it differs from before.
+    var isChanged: Bool?
     /// Of an import: how the file differs from the directory.
     var differences: [String]?
 }
 
 extension Workspace {
     /// Sends changes, and waits until every shard uses them. Once the directory has them, the command has succeeded.
-    func apply(_ changes: [DirectoryChange], differences: [String]? = nil, _ output: OutputOptions) async throws {
+    func apply(
+        _ changes: [DirectoryChange], isChanged: Bool? = nil, differences: [String]? = nil, _ output: OutputOptions
+    ) async throws {
         let version = try await admin.change(changes)
         let behind = try await admin.shards(behind: version)
         output.render(
-            DirectoryResult(directoryVersion: version, isApplied: behind == nil, differences: differences),
-            text: "changed\(behind == nil ? ", and applied by every shard" : "") (directory version \(version))")
+            DirectoryResult(
+                directoryVersion: version, isApplied: behind == nil, isChanged: isChanged, differences: differences),
+            text: isChanged == false
+                ? "the same as before"
+                : "changed\(behind == nil ? ", and applied by every shard" : "") (directory version \(version))")
         guard let behind else { return }
         Terminal.note(
             "not yet in use in \(behind): a shard fetches the change once it has a leader. "

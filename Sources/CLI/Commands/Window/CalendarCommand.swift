@@ -42,7 +42,9 @@ struct CalendarCommand: ParsableCommand {
                     + "\(Limits.maximumOpenDays) days are open. If it may close, "
                     + "'suanpan window calendar release' first")
         }
-        try await workspace.apply([.calendar(changed.overrides)], output)
+        // They are sent in any case: the node that has replied may lag, and a hold must not get lost.
+        let overrides = changed.overrides
+        try await workspace.apply([.calendar(overrides)], isChanged: overrides != calendar.overrides, output)
     }
 }
 

@@ -26,6 +26,7 @@ package struct NodeLogs {
             LogFile(label: "g\($0)", path: workspace.logFile(of: "gateway-\($0)"), lastLines: lines)
         }
         width = logs.count > 1 ? logs.map(\.label.count).max() ?? 0 : 0
+        logs += gateways.map { LogFile(label: "g\($0)", path: workspace.requestLog(ofGateway: $0), lastLines: lines) }
     }
 
     private func fetch() async -> Nodes.Replies<String> {

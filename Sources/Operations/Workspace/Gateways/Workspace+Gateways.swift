@@ -14,6 +14,7 @@ extension Workspace {
     /// All gateways of this machine share it, unless they use PostgreSQL.
     package var messageDirectory: String { "\(gatewayDirectory)/messages" }
     package func inbox(ofGateway number: Int) -> String { "\(gatewayDirectory)/inbox-\(number).sqlite" }
+    package func requestLog(ofGateway number: Int) -> String { logFile(of: "gateway-\(number)-requests") }
 
     /// Reads the credentials of a gateway or a card link, and keeps a copy of their revocation lists. So an older list
     /// is refused after a restart too.

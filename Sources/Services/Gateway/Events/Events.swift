@@ -122,6 +122,7 @@ extension HTTPResponse {
     /// An object with a list of events that are JSON already.
     init(list name: String, of events: [[UInt8]], next: EventCursor? = nil) {
         self.init(#"{"\#(name)":["#, type: "application/json")
+        reason = "\(name): \(events.count)"
         for (index, event) in events.enumerated() {
             if index > 0 { body.writeString(",") }
             body.writeBytes(event)

@@ -109,6 +109,7 @@ final class Exchanges: GatewayPart {
         }
         let view = ExchangeView(source, destination: status)
         return HTTPResponse(json: view, status: [.accepted, .rejected].contains(view.status) ? .ok : .accepted)
+            .with(reason: source.status == .accepted ? view.status.rawValue : source.reason)
     }
 
     private func rates(at time: WallTime) -> RateTable { context.exchange?.rates.table(at: time) ?? RateTable() }

@@ -41,10 +41,12 @@ struct ISO20022Requests: GatewayPart {
                 }
             reply = .statusReport(time: context.clock(), about: (inbound.id ?? "", inbound.definition), statuses)
             response = HTTPResponse("", type: "", status: statuses.contains { $0.code == .pending } ? .accepted : .ok)
+                .with(reasons: statuses.map(\.code.rawValue))
         } catch let error as MessageError {
             reply = error.rejection(of: message?.id, time: context.clock())
             let isUnreadable = error.code == MessageError.Code.invalidFormat.rawValue
             response = HTTPResponse("", type: "", status: isUnreadable ? .badRequest : .unprocessableEntity)
+            response.reason = error.code
         } catch {
             reply = MessageError(Problem(error)).rejection(of: message?.id, time: context.clock())
             response = HTTPResponse(Problem(error))

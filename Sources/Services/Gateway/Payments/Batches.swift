@@ -140,8 +140,10 @@ final class Batches: GatewayPart {
         let rejected = batch.rejectedFile(of: views)
         summary.file = file
         summary.rejectedFile = rejected
-        if format == "json" { return HTTPResponse(json: summary, status: status) }
+        let reasons = views.indices.map { problems[$0]?.rawValue ?? views[$0].reason }
+        if format == "json" { return HTTPResponse(json: summary, status: status).with(reasons: reasons) }
         return HTTPResponse(format == "csv" ? file : rejected, type: "text/csv; charset=utf-8", status: status)
+            .with(reasons: reasons)
     }
 
     private func read(batch bytes: [UInt8], of debtor: ParticipantID, with client: SuanpanClient) async throws -> Batch

@@ -2,9 +2,12 @@ import SuanpanClearingModel
 import SuanpanClient
 import SuanpanGatewayModel
 import SuanpanHTTP
+import SuanpanTestAccounts
 
 /// The sender's side of payments in JSON.
 final class Payments: GatewayPart {
+    private static let testAccounts = Set(TestAccount.all.map(\.number))
+
     let context: GatewayContext
     let lookups: Lookups
     let submitter: Submitter
@@ -69,7 +72,9 @@ final class Payments: GatewayPart {
                 let client = try call.member(id.transaction.instructing).client
                 let order = try item.body.get()
                 if order.creditor != nil, order.resumes == nil {
-                    direct.append(try order.submission(id, key: key), at: position)
+                    var submission = try order.submission(id, key: key)
+                    submission.objection = objection(to: order, as: id)
+                    direct.append(submission, at: position)
                 } else {
                     indirect.append(IndirectOrder(id: id, order: order, client: client), at: position)
                 }
@@ -80,10 +85,26 @@ final class Payments: GatewayPart {
         return (direct, indirect)
     }
 
+    /// Only a bank obeys a test account. If none is asked, a payment that its test wants declined would be paid.
+    private func objection(to order: PaymentOrder, as id: PaymentID) -> Problem? {
+        func hasTestAccount(_ party: Party?) -> Bool { party?.account.map(Self.testAccounts.contains) == true }
+        guard context.testAccounts != nil, order.authoriser(of: id) == .nobody,
+            hasTestAccount(order.debtor) || hasTestAccount(order.creditor)
+        else { return nil }
+        return Problem(
+            pointer: "#/authorisedBy",
+            "a test account works only if a bank is asked: give \"creditor\" or \"debtor\", or take another account")
+    }
+
     /// Each order is submitted alone, because its claim may wait for the outcome of another. Only some are on their way
     /// at once, so none waits for its authoriser there. A second, common submit of the open ones does that.
     private func pay(_ orders: [IndirectOrder], until end: ContinuousClock.Instant) async -> [PaymentResult] {
         let tries = await orders.concurrentResults(startingBefore: end + reader.timeout) { [self] one in
+            if let problem = objection(to: one.order, as: one.id),
+                try await one.client.payment(one.id.transaction) == nil
+            {
+                throw problem
+            }
             let wait = max(end - .now, .zero)
             var submission =
                 one.order.creditor == nil

@@ -8,6 +8,7 @@ import SuanpanTLS
 /// One connection of a caller. It charges each request to the caller's quotas, and runs it in a task.
 final class CallerConnection {
     private struct OpenRequest {
+        let head: HTTPRequestHead
         let route: String
         let isRead: Bool
         /// Whether the request may cover thousands of payments, as a batch or a statement does.
@@ -93,7 +94,7 @@ final class CallerConnection {
         let length = head.bodyLength ?? limit
         let kind = match?.route.kind ?? .usual
         let request = OpenRequest(
-            route: isHealth ? GatewayListener.healthRoute : match?.key ?? "other",
+            head: head, route: isHealth ? GatewayListener.healthRoute : match?.key ?? "other",
             isRead: head.method == .GET || kind == .statement,
             isBulk: kind == .statement || kind == .batch || kind == .usual && min(length, limit) > 64 << 10,
             isPoll: kind == .poll || kind == .authorisation && head.method == .GET, list: match?.route.list,
@@ -148,6 +149,7 @@ final class CallerConnection {
         switch fault {
         case nil: finished(response, on: connection)
         case .lost:
+            log(response, loss: .injectedFault)
             open?.task = nil
             release()
             close()
@@ -163,7 +165,10 @@ final class CallerConnection {
 
     private func finished(_ response: HTTPResponse, on connection: HTTPConnection) {
         open?.task = nil
-        guard http != nil, let open else { return release() }
+        guard http != nil, let open else {
+            log(response, loss: .connectionClosed)
+            return release()
+        }
         do {
             // A caller that reads nothing must not leave a thousand long responses here. It can repeat a read, or
             // the items of a short request.
@@ -177,7 +182,12 @@ final class CallerConnection {
         }
     }
 
+    private func log(_ response: HTTPResponse, loss: RequestLog.Loss? = nil) {
+        listener.requestLog?.add(response, to: open?.head, route: open?.route ?? "other", from: caller, loss: loss)
+    }
+
     private func send(_ response: HTTPResponse, on connection: HTTPConnection) {
+        log(response)
         listener.responses[.init(route: open?.route ?? "other", status: response.status.code), default: 0] += 1
         if let open, !open.isPoll, !open.isBulk {
             listener.latency.add(.init(nanoseconds: UInt64((NIODeadline.now() - open.start).nanoseconds)))

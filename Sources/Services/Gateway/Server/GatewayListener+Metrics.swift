@@ -78,10 +78,12 @@ extension Metric {
     package static var gateway: [Metric] { GatewayListener.meters.map(\.metric) }
 }
 
-/// What the gateway's server writes to the log. No field has anything of a request.
+/// What the gateway's server writes to the log. No field has personal data.
 package enum GatewayEvent: String, CaseIterable {
     case listening = "gateway_listening"
     case stopping = "gateway_stopping"
+    case request = "gateway_request"
+    case requestsOmitted = "gateway_requests_omitted"
     case tlsRefused = "gateway_tls_refused"
     case certificatesChanged = "gateway_certificates_reloaded"
     case participantsChanged = "gateway_participants_changed"
@@ -98,6 +100,8 @@ package enum GatewayEvent: String, CaseIterable {
         switch self {
         case .listening: (.info, "the gateway listens")
         case .stopping: (.info, "the gateway finishes its open requests, and stops")
+        case .request: (.info, "a request")
+        case .requestsOmitted: (.info, "too many requests to log each")
         case .tlsRefused: (.notice, "TLS has refused a caller of the gateway")
         case .certificatesChanged: (.info, "the gateway uses changed certificate files")
         case .participantsChanged: (.info, "the gateway uses the changed gateway.yaml")

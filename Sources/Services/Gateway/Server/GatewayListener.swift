@@ -23,6 +23,7 @@ final class GatewayListener {
     let buffers = TLSBuffers()
     let connections, requests, bulkRequests, bytes, bulkBytes: Quota
     let rate, authorisationRate: RequestRate
+    let requestLog: RequestLog?
     var responses: [ResponseKind: Int] = [:]
     var latency = DurationHistogram()
     /// Why each check has failed the last time; `nil` if it has passed.
@@ -52,6 +53,7 @@ final class GatewayListener {
         self.credentials = credentials
         self.cluster = cluster
         self.log = log
+        requestLog = service.requestLog.map { RequestLog($0, on: loop) }
         tls = try TLSContext(role: .server, credentials: credentials)
         connections = Quota("connections", limits.connections)
         requests = Quota("requests", limits.requests)
@@ -131,7 +133,11 @@ final class GatewayListener {
     }
 
     func cancelRequests() { for connection in all.values { connection.cancel() } }
-    func close() { for connection in all.values { connection.close() } }
+
+    func close() {
+        for connection in all.values { connection.close() }
+        requestLog?.reportOmitted()
+    }
 
     /// Closes the connections that could not be opened again. After an error, the old certificate stays in use.
     func use(_ next: TLSCredentials) throws {

@@ -18,7 +18,8 @@ package final class GatewayServer: Sendable {
     private static let slowestStore = Duration.seconds(2)
 
     private let service: GatewayService
-    private let host, adminHost: String
+    private let hosts: [String]
+    private let adminHost: String
     private let port, adminPort: Int
     private let credentials: @Sendable () throws -> TLSCredentials
     private let cluster: ClusterID
@@ -27,15 +28,16 @@ package final class GatewayServer: Sendable {
     private let loop = MultiThreadedEventLoopGroup.singleton.next()
 
     /// - Parameters:
+    ///   - hosts: the IP addresses for HTTPS, at least one.
     ///   - port: with 0, the system chooses one. So it does for `adminPort`.
     ///   - credentials: reads the files. The server calls it every second.
     package init(
-        service: GatewayService, host: String, port: Int, adminHost: String = "127.0.0.1", adminPort: Int,
+        service: GatewayService, hosts: [String], port: Int, adminHost: String = "127.0.0.1", adminPort: Int,
         credentials: @escaping @Sendable () throws -> TLSCredentials, cluster: ClusterID, limits: GatewayLimits,
         log: Logger
     ) {
         self.service = service
-        self.host = host
+        self.hosts = hosts
         self.port = port
         self.adminPort = adminPort
         self.adminHost = adminHost
@@ -46,14 +48,16 @@ package final class GatewayServer: Sendable {
     }
 
     package convenience init(
-        gateway: Gateway, host: String, port: Int, adminHost: String, adminPort: Int,
+        gateway: Gateway, hosts: [String], port: Int, adminHost: String, adminPort: Int,
         credentials: @escaping @Sendable () throws -> TLSCredentials, cluster: ClusterID, requestsPerSecond: Int,
-        log: Logger
+        log: Logger, requestLog: Logger?
     ) {
+        var service = GatewayService(gateway)
+        service.requestLog = requestLog
         var limits = GatewayLimits(descriptors: Int(clamping: suanpan_raise_descriptor_limit()))
         limits.requestsPerSecond = Double(requestsPerSecond)
         self.init(
-            service: GatewayService(gateway), host: host, port: port, adminHost: adminHost, adminPort: adminPort,
+            service: service, hosts: hosts, port: port, adminHost: adminHost, adminPort: adminPort,
             credentials: credentials, cluster: cluster, limits: limits, log: log)
     }
 
@@ -78,7 +82,8 @@ package final class GatewayServer: Sendable {
     }
 
     private func serve(_ listener: Listener, adminPort: Int, ready: @Sendable (Int, Int) -> Void) async throws {
-        let socket = try await bind(host, port) { try listener.value.accept($0) }
+        var sockets: [any Channel] = []
+        for host in hosts { sockets.append(try await bind(host, port) { try listener.value.accept($0) }) }
         await withDiscardingTaskGroup { group in
             group.addTask { await self.service.follow() }
             group.addTask { await Self.returnFreedMemory() }
@@ -89,12 +94,13 @@ package final class GatewayServer: Sendable {
                     while (try? await Task.sleep(for: .seconds(1))) != nil { await self.run(check, for: listener) }
                 }
             }
-            let port = socket.localAddress?.port ?? port
+            let port = sockets[0].localAddress?.port ?? port
+            let host = hosts.joined(separator: ",")
             log.write(.listening, ["host": "\(host)", "port": "\(port)", "admin_port": "\(adminPort)"])
             ready(port, adminPort)
             try? await gracefulShutdown()
             log.write(.stopping)
-            socket.close(promise: nil)
+            for socket in sockets { socket.close(promise: nil) }
             await stop(listener)
             group.cancelAll()
         }

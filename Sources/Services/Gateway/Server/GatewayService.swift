@@ -1,3 +1,4 @@
+import Logging
 import NIOHTTP1
 import SuanpanClearingModel
 import SuanpanClient
@@ -13,6 +14,8 @@ package struct GatewayService: Sendable {
     let respond: @Sendable (HTTPRequest, Authority, @escaping @Sendable () -> Bool) async -> FaultyResponse
     /// The longest body of a request, in bytes; `nil` = that of its route.
     package var bodyLimit: (@Sendable (HTTPRequestHead) -> Int)?
+    /// Gets a line for each request. Only a test gateway has one.
+    package var requestLog: Logger?
     package var checkStore: @Sendable () async throws -> Void = {}
     var checkCluster: @Sendable () async throws -> Void = {}
     var checkRates: @Sendable () throws -> Void = {}
