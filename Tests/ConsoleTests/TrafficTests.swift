@@ -1,3 +1,4 @@
+import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanConsole
 import SuanpanReports
@@ -61,6 +62,40 @@ struct TrafficTests {
         #expect(html("health").contains("bad'>60%") && !html("health").contains("good"))
         #expect(!state["health"].contains("credits flow"))
         for name in ["payments", "rejections", "banks", "clearing"] { #expect(html(name).contains("class='old'")) }
+    }
+
+    @Test(arguments: [1, 2], ["stopped", "paused"])
+    func aGatewayThatIsDownShows(count: Int, word: String) throws {
+        var (state, snapshot) = (ConsoleState(), try ScriptedCluster().snapshot())
+        func poll(at second: UInt64) {
+            let shards = snapshot.status.shards.map {
+                "suanpan_shard_available_seconds_total{shard=\"\($0.id)\"} \(second)\n"
+            }
+            state.update(snapshot)
+            state.update([1: NodeMeters(shards.joined())], time: second * 1_000_000_000)
+        }
+        let running = (1...count).map { ClusterStatus.Gateway(number: $0, pid: 7, address: "here", admin: "") }
+        snapshot.status.gateways = running
+        poll(at: 0)
+        poll(at: 6)
+        #expect(state["health"].contains("payments served") && state["nodes"].contains("gateway 1 running"))
+
+        if word == "paused" {
+            snapshot.status.gateways?[0].isPaused = true
+        } else {
+            snapshot.status.gateways?[0].pid = nil
+        }
+        poll(at: 8)
+        #expect(state["health"].contains("\(count - 1) of \(count) gateways running"))
+        #expect(state["health"].contains("last 30 s \(count == 1 ? 75 : 100)%"))
+        #expect(state["nodes"].contains("gateway 1 \(word)") && state["events"].contains("gateway 1 is \(word)"))
+        #expect(!state["health"].contains("payments served"))
+
+        snapshot.status.gateways = running
+        poll(at: 20)
+        #expect(!state["health"].contains("payments served"))
+        poll(at: 40)
+        #expect(state["health"].contains("payments served"))
     }
 
     @Test func theLatestPaymentsAreFinalAndHaveNames() {

@@ -187,6 +187,7 @@ def test_payments(browser):
     wait(browser, "that declines count as served",
          lambda: re.search(r"\b(\d+,\d+) of \1 payments served", text(browser, "#health")), 40)
     wait(browser, "the resources of six nodes", lambda: text(browser, "#nodes").count("MB/s") == 6)
+    see(browser, "#health", "1 of 1 gateways running")
     settle(browser)
     stop_bank(browser, 17)
     see(browser, "#rejections", "debtor offline AB07")

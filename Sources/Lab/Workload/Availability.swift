@@ -65,7 +65,7 @@ package struct Availability: Codable, Hashable, Sendable {
 
     /// Counts a payment that has ended. Without a cause, it was served.
     @inline(__always)
-    mutating func add(_ cause: Cause?) {
+    package mutating func add(_ cause: Cause?) {
         if let cause { unserved[cause, default: 0] += 1 } else { served += 1 }
     }
 }

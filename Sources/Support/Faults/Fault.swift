@@ -196,7 +196,7 @@ package enum Fault: Codable, Hashable, Sendable {
     }
 
     /// The number of the gateway whose process the fault stops.
-    var stoppedGateway: Int? {
+    package var stoppedGateway: Int? {
         switch self {
         case .gateway(let number), .pauseGateway(let number): number
         default: nil

@@ -9,6 +9,8 @@ extension Scenario {
         func stays(_ number: Int) -> Bool { only?.contains(number) != false && !without.contains(number) }
         var part = self
         part.steps = steps.filter { stays($0.number) }
+        // A limit goes with the last fault of its kind.
+        for kind in Set(steps.map(\.fault.kind)).subtracting(part.steps.map(\.fault.kind)) { part.limits[kind] = nil }
         for position in part.steps.indices {
             // A chain of steps that wait for one another is at most as long as the scenario.
             for _ in steps {

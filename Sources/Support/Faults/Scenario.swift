@@ -29,7 +29,7 @@ package struct Scenario: Codable, Hashable, Sendable {
     /// The texts are the raw values of `LoadMix`, `LoadCredits` and `LoadAuthorisations`. `LoadConfiguration` explains
     /// the limits on requests.
     package struct Load: Codable, Hashable, Sendable {
-        /// Payments per second. `nil` = as many as the cluster takes; 0 = only a user's program pays.
+        /// Payments per second. `nil` = as many as the cluster takes; 0 = only `gateways` or a user's program pay.
         package var rate: Int? = 20_000
         /// The rate in percent of the capacity, until a trial has measured the capacity and set `rate`.
         package var percent: Int?
@@ -134,7 +134,7 @@ package struct Scenario: Codable, Hashable, Sendable {
 
     /// The most that faults of one kind may cost. `nil` = no limit.
     package struct Limit: Codable, Hashable, Sendable {
-        /// The longest outage of a shard.
+        /// The longest outage of a shard, or of HTTPS.
         package var outage: Double?
         /// The longest recovery time: until payments are as fast as in the baseline.
         package var recovery: Double?
@@ -209,6 +209,9 @@ extension Scenario {
 
     /// Whether the scenario has a disaster recovery, and so may lose acknowledged payments.
     package var acceptsLoss: Bool { steps.contains { $0.fault.kind == .recover } }
+
+    /// Whether the run makes payments of its own: directly, or over HTTPS.
+    package var hasLoad: Bool { !load.isIdle || gateways != nil }
 
     package var hasBackup: Bool { steps.contains { $0.fault == .recover(fromBackup: true) } }
 

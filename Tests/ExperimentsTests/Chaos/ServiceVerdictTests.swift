@@ -21,12 +21,15 @@ struct ServiceVerdictTests {
         func lose(_ run: inout RunRecord, outage: Double) {
             run.outages = EvaluationSample.outages([54, outage])
             run.withoutQuorum = [.init(of: 2, value: "no quorum", begin: 5, end: 9)]
+            run.load.availabilityWithQuorum.served = 5
             (run.load.availability, run.load.p99WaitMs) = (Availability(served: 9, unserved: [.unknown: 1]), 5_900)
         }
-        #expect(failures { lose(&$0, outage: 6_000) } == [])
+        let excused = EvaluationSample.evaluated { lose(&$0, outage: 6_000) }
+        let remark = "availability 90% is excused by a lost quorum; at other times it was 100%"
+        #expect(excused.verdict == .valid && excused.reasons == [remark])
         #expect(
             failures { lose(&$0, outage: 9_500) }
-                == ["fault 1 stopped shard 2 for 5.500 s with a quorum; the limit is 5.000 s"])
+                == ["fault 1 stopped shard 2 for 5.500 s with a quorum; the limit is 5.000 s", remark])
         let expected = failures {
             lose(&$0, outage: 6_000)
             ($0.scenario.limits[.kill], $0.scenario.leastAvailability, $0.scenario.longestP99) = (

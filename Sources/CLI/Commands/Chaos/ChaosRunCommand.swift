@@ -55,6 +55,7 @@ struct ChaosRunCommand: AsyncParsableCommand {
         try output.check()
         let seed = draw.firstSeed
         let scenario = try await scenario(seed: seed)
+        try scenario.requireMeasuredLimits()
         if let count { return try await interruptible { try await runSeries(of: count, scenario.name, from: seed) } }
         let run = try chaosRun(scenario, in: out) { Terminal.note($0) }
         let record = try await interruptible { try await run.run(on: location.workspace) }
@@ -79,7 +80,7 @@ struct ChaosRunCommand: AsyncParsableCommand {
                 let evaluation = Evaluation(record)
                 summary.add(evaluation, in: run.directory)
                 junit.add(evaluation, named: suite)
-                Terminal.note("\(name): \(evaluation.verdicts), availability \(record.load.availability.percent)")
+                Terminal.note("\(name): \(evaluation.verdicts), availability \(record.availability.percent)")
             } catch  where !Task.isShuttingDownGracefully {
                 // The other runs can still show something.
                 hasErrors = true

@@ -36,7 +36,7 @@ package struct ConsoleState: Sendable {
 
     /// - Parameter time: in nanoseconds of the monotonic clock.
     package mutating func update(_ meters: [NodeID: NodeMeters], time: UInt64) {
-        traffic.add(meters, at: Double(time) / 1e9)
+        traffic.add(meters, gateways: snapshot?.status.gateways ?? [], at: Double(time) / 1e9)
         if let snapshot, let share = traffic.lastAvailability(snapshot.status) {
             history.add(availability: share, at: Double(time) / 1e9)
         }

@@ -46,6 +46,10 @@ struct EventList: Sendable {
             states[node.id] = node.state
             add(node.state == .running ? .good : .bad, "node \(node.id) is \(node.state.rawValue)")
         }
+        for (old, gateway) in zip(before.status.gateways ?? [], now.status.gateways ?? [])
+        where old.state != gateway.state {
+            add(gateway.isRunning ? .good : .bad, "gateway \(gateway.number) is \(gateway.state)")
+        }
         // Only a leader knows the members of its shard.
         let moved = zip(before.status.groups, now.status.groups).filter { $0.leader != nil && $1.leader != nil }
         for id in now.status.nodes.map(\.id) {

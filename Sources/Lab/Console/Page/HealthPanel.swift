@@ -32,10 +32,13 @@ struct HealthPanel {
     private var payments: Gauge {
         let running = status.nodes.count { $0.state == .running }
         let led = status.shards.count { $0.leader != nil }
-        let facts = [
+        var facts = [
             "\(running) of \(status.nodes.count) nodes running",
             "\(led) of \(status.shards.count) shards have a leader",
         ]
+        if let gateways = status.gateways {
+            facts.append("\(gateways.count(where: \.isRunning)) of \(gateways.count) gateways running")
+        }
         return gauge("Throughput, accepted TPS", rate.map(Readable.whole) ?? "–", nil, facts)
     }
 

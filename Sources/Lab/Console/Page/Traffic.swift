@@ -27,6 +27,8 @@ struct Traffic: Sendable {
         /// The share of the time in which each shard could decide. A replica that was cut off knows less than the
         /// others, so the highest share counts. A shard is missing if none of its nodes has responded.
         var available: [ShardID: Double] = [:]
+        /// The state of the gateways at the end of the poll.
+        let gateways: [ClusterStatus.Gateway]
 
         mutating func add(_ now: NodeMeters, since old: NodeMeters) {
             decisions.merge(now.decisions.growth(since: old.decisions), uniquingKeysWith: +)
@@ -40,11 +42,11 @@ struct Traffic: Sendable {
         }
     }
 
-    mutating func add(_ all: [NodeID: NodeMeters], at time: Double) {
+    mutating func add(_ all: [NodeID: NodeMeters], gateways: [ClusterStatus.Gateway], at time: Double) {
         last = last.filter { time - $0.value.time < Self.seconds }
         polls.removeAll { time - $0.time >= Self.seconds }
         uses = [:]
-        var poll = Poll(time: time)
+        var poll = Poll(time: time, gateways: gateways)
         for (node, now) in all {
             guard let (then, before) = last.updateValue((time, now), forKey: node), then < time else { continue }
             // A node that has started again counts from 0.
@@ -60,10 +62,11 @@ struct Traffic: Sendable {
 
     private var counts: [Outcome: Double] { polls.reduce(into: [:]) { $0.merge($1.decisions, uniquingKeysWith: +) } }
 
-    /// The lower of two shares: of the time in which the shards could decide, and of the payments that were served.
-    /// Nodes cannot count the payments that never reach a leader, so the time stands for those.
+    /// The lowest of three shares: of the time in which the shards could decide, of the time in which a gateway ran,
+    /// and of the payments that were served. Nodes cannot count the payments that never reach a leader, so the times
+    /// stand for those.
     private static func availability(in polls: [Poll], _ status: ClusterStatus)
-        -> (share: Double, time: Double, payments: Availability)?
+        -> (share: Double, time: Double, https: Double, payments: Availability)?
     {
         let seconds = polls.map(\.seconds).reduce(0, +)
         guard seconds > 0 else { return nil }
@@ -73,7 +76,8 @@ struct Traffic: Sendable {
         let failed = polls.reduce(into: [Availability.Cause: Double]()) { $0.merge($1.failed, uniquingKeysWith: +) }
         let served = max(polls.flatMap(\.decisions.values).reduce(0, +) - failed[.bankBlamed, default: 0], 0)
         let payments = Availability(served: UInt64(served), unserved: failed.mapValues { UInt64($0) })
-        return (min(time, payments.share ?? 1), time, payments)
+        let https = 1 - polls.filter(\.gateways.areAllDown).map(\.seconds).reduce(0, +) / seconds
+        return (min(time, https, payments.share ?? 1), time, https, payments)
     }
 
     /// Between the last two polls, from 0 to 1; `nil` = not known.
@@ -81,17 +85,22 @@ struct Traffic: Sendable {
 
     func availability(_ status: ClusterStatus) -> Gauge {
         let name = "Availability, last 30 s"
-        guard let (share, time, payments) = Self.availability(in: polls, status) else {
+        guard let (share, time, https, payments) = Self.availability(in: polls, status) else {
             return Gauge(name: name, value: "–", mark: nil, facts: [])
         }
-        let mark: Mark = share < 0.99 || status.health.level == .down ? .bad : share < 0.999 ? .doubt : .good
+        let gateways = status.gateways ?? []
+        let isDown = status.health.level == .down || gateways.areAllDown
+        let mark: Mark = share < 0.99 || isDown ? .bad : share < 0.999 ? .doubt : .good
         let causes = payments.causes.map { ": \($0)" } ?? ""
-        return Gauge(
-            name: name, value: share.percentRoundedDown, mark: mark,
-            facts: [
-                "shards could decide \(time.percentRoundedDown) of the time",
-                "\(payments.served.grouped) of \(payments.offered.grouped) payments served\(causes)",
-            ])
+        var facts: [Markup] = ["shards could decide \(time.percentRoundedDown) of the time"]
+        if https < 1 { facts.append("a gateway ran \(https.percentRoundedDown) of the time") }
+        if (gateways + polls.flatMap(\.gateways)).allSatisfy(\.isRunning) {
+            facts.append("\(payments.served.grouped) of \(payments.offered.grouped) payments served\(causes)")
+        } else {
+            facts.append("payments over HTTPS may have failed")
+            if !causes.isEmpty { facts.append("not served at the nodes\(causes)") }
+        }
+        return Gauge(name: name, value: share.percentRoundedDown, mark: mark, facts: facts)
     }
 
     var rejections: Markup {
@@ -127,7 +136,11 @@ struct Traffic: Sendable {
             let cells = figures.map { text -> Markup in "<td class='number'>\(text)</td>" }
             return "<tr>\(name)<td>\(Bars([(value: min(use.cores, 1), look: .blue)], to: 1).markup)</td>\(cells)</tr>\n"
         }
-        return .table(["node", ""], numbers: ["CPU", "memory", "disk writes", "disk free"], rows)
+        let gateways = (status.gateways ?? []).map { gateway -> Markup in
+            let look = gateway.isRunning ? "soft" : "bad"
+            return "<tr><td>gateway \(gateway.number)</td><td class='\(look)' colspan='5'>\(gateway.state)</td></tr>\n"
+        }
+        return .table(["node", ""], numbers: ["CPU", "memory", "disk writes", "disk free"], rows + gateways)
     }
 
     private static func percent(_ share: Double) -> String { "\(Fixed(100 * share, 1))%" }
@@ -143,6 +156,15 @@ extension Dictionary where Value == Double {
     fileprivate func growth(since old: Self) -> Self {
         merging(old.mapValues { -$0 }, uniquingKeysWith: +).filter { $0.value > 0 }
     }
+}
+
+extension ClusterStatus.Gateway {
+    var isRunning: Bool { pid != nil && address != nil && isPaused != true }
+    var state: String { isRunning ? "running" : pid == nil ? "stopped" : isPaused == true ? "paused" : "starting" }
+}
+
+extension [ClusterStatus.Gateway] {
+    fileprivate var areAllDown: Bool { !isEmpty && !contains(where: \.isRunning) }
 }
 
 extension Outcome {

@@ -50,7 +50,7 @@ package enum BenchText {
     private static func verdict(_ run: RunRecord) -> [String] {
         let evaluation = Evaluation(run)
         return [
-            "\(Int(run.load.generatorBusy * 100))%", run.load.availability.percent, evaluation.safety.rawValue,
+            "\(Int(run.load.generatorBusy * 100))%", run.availability.percent, evaluation.safety.rawValue,
             evaluation.service.rawValue,
         ]
     }

@@ -51,6 +51,7 @@ package struct Benchmark: Sendable {
     /// Makes the cluster, measures, and audits. No process is left afterwards, even after an error. The files are kept
     /// only if safety is in doubt.
     package func run(_ scenario: Scenario) async throws -> RunRecord {
+        try scenario.requireMeasuredLimits()
         // Stored payments are on the old nodes and on the new ones, and in the journal of the subscribers.
         let payments = (scenario.load.payments ?? 0) + 2 * UInt64(scenario.load.stored ?? 0)
         try requireSpace(payments * Self.bytesPerPayment, for: scenario.name)

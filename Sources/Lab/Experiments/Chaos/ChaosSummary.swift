@@ -35,7 +35,7 @@ package struct ChaosSummary: Sendable {
             Run(
                 seed: seed, verdict: evaluation.verdict, safety: evaluation.safety, service: evaluation.service,
                 program: evaluation.program,
-                availability: evaluation.run.load.availability.share, reasons: evaluation.reasons,
+                availability: evaluation.run.availability.share, reasons: evaluation.reasons,
                 directory: directory, name: seed.map { "seed \($0)" } ?? "run \(runs.count + 1)", rows: evaluation.rows)
         )
     }
@@ -73,7 +73,8 @@ package struct ChaosSummary: Sendable {
         ]
         let cells = kinds.map { kind, rows -> [String] in
             let outages = Evaluation.Outages(rows.map(\.figures.values))
-            let counts = [rows.count(where: \.isInjected), rows.count(where: \.lacksEvidence), outages.values.count]
+            let stopped = rows.flatMap(\.stoppedShards).count
+            let counts = [rows.count(where: \.isInjected), rows.count(where: \.lacksEvidence), stopped]
             let times = [outages.median, outages.medianInterval?.lowerBound, outages.medianInterval?.upperBound]
             return [kind.rawValue] + counts.map(\.grouped)
                 + (times + [outages.longest]).map { $0.map(Readable.milliseconds) ?? "-" }

@@ -14,7 +14,7 @@ extension Evaluation {
         let figures: Outages
         /// The indices of the tenths with these late payments.
         let lateTenths: Set<Int>
-        /// The longest outage of each shard, among those that overlap the fault or its healing.
+        /// The longest outage of each shard and of HTTPS, among those that overlap the fault or its healing.
         let shardOutages: [Outage]
         /// `nil` if the fault was not injected.
         private let recovery: SteadyState.Recovery?
@@ -40,7 +40,9 @@ extension Evaluation {
             late = lateTenths.reduce(0) { $0 + steady.late(in: $1) }
         }
 
-        /// Whether the fault was injected under a load.
+        var stoppedShards: [Outage] { shardOutages.filter { $0.shard != .https } }
+        var httpsOutage: Outage? { shardOutages.first { $0.shard == .https } }
+        /// Whether the fault was injected under the main load.
         var isMeasured: Bool { recovery != nil }
         /// The number of the step in the scenario.
         package var number: Int { fault.number }
@@ -53,7 +55,7 @@ extension Evaluation {
         /// The lengths of the outages, in milliseconds, the shortest first. `silentShards` are not among them.
         package var outages: [Double] { figures.values.filter(\.isFinite) }
         /// The shards that served nothing until the load ended.
-        package var silentShards: [ShardID] { shardOutages.filter { !$0.isOver }.map(\.shard) }
+        package var silentShards: [ShardID] { stoppedShards.filter { !$0.isOver }.map(\.shard) }
         /// Seconds from the fault to the next steady second. `nil` if there was none, or the fault was not injected.
         package var recoveryTime: Double? { recovery?.seconds }
         /// The recovery time, measured from the end of the fault.

@@ -1,3 +1,4 @@
+import SuanpanClearingModel
 import SuanpanFaults
 import SuanpanReports
 import SuanpanText
@@ -8,6 +9,7 @@ extension Evaluation {
     ///
     /// A limit in the scenario's `expect` holds for the whole run, and replaces the usual limit for the same figure.
     /// The usual limits hold only while a shard has its quorum, and not for a load that is meant to be too high.
+    /// For HTTPS, they leave out `RunRecord.httpsExcuses`.
     struct Service {
         /// The usual limits: of an outage and of the p99 in seconds, and of the availability in percent.
         static let outage = 5.0
@@ -23,14 +25,24 @@ extension Evaluation {
         var findings: [Finding] {
             // An interrupted run has had no time to recover.
             if run.interrupted { return [Finding(.unknown, "the run was interrupted")] }
-            if run.scenario.load.isIdle { return Finding.merged(doubts) }
-            let times = run.ignoresTimes ? [] : rows.flatMap(missedLimits) + longOutages + highLatency
+            if run.loads.isEmpty { return Finding.merged(doubts) }
+            let times =
+                run.ignoresTimes ? [] : rows.flatMap(missedLimits) + longOutages + run.loads.flatMap(highLatency)
+            let availability = run.loads.flatMap(lowAvailability)
             let missed = Finding.merged(
-                lowAvailability + collapse + times + lateCredits + run.serviceFailures.map { Finding(.failed, $0) })
-            guard let flaw = run.baselineFlaw else { return Finding.merged(missed + doubts) }
+                availability + collapse + times + lateCredits + run.serviceFailures.map { Finding(.failed, $0) })
+            guard let flaw = baselineFlaw else { return Finding.merged(missed + doubts) }
             // The reader still learns which limits were missed, although the machine may be the reason.
-            let text = "this machine did not carry the baseline: \(flaw). Try a rate of \(run.lowerRate.grouped) TPS"
+            let text = "this machine did not carry the baseline: \(flaw)"
             return ([text] + missed.map(\.sentence)).map { Finding(.inconclusive, $0) }
+        }
+
+        private var baselineFlaw: String? {
+            if let flaw = run.baselineFlaw { return "\(flaw). Try a rate of \(run.lowerRate.grouped) TPS" }
+            guard let backlog = run.https?.backlog, let rate = run.scenario.gateways?.rate, backlog > 10 + rate,
+                !run.isMeantToOverload
+            else { return nil }
+            return "\(backlog.counted("payment")) waiting over HTTPS. Try a lower 'rate' in 'gateways'"
         }
 
         /// What `collapse: never` forbids. Shedding load is no collapse.
@@ -63,21 +75,27 @@ extension Evaluation {
             return texts.map { Finding(.failed, "collapse: \($0)") }
         }
 
-        private var lowAvailability: [Finding] {
+        private func lowAvailability(of load: RunRecord.MeasuredLoad) -> [Finding] {
             let expected = run.scenario.leastAvailability
-            let measured = expected == nil ? run.load.availabilityWithQuorum : run.load.availability
-            guard let percent = expected ?? (run.scenario.forbidsCollapse ? nil : usual(Self.availability)),
-                Double(measured.served) * 100 < Double(measured.offered) * percent
-            else { return [] }
-            let figure = "availability \(measured.text)\(expected == nil ? quorumNote : "")"
-            return [Finding(.failed, "\(figure); the limit is \((percent / 100).percentRoundedDown)")]
+            let mayShed = run.scenario.forbidsCollapse && !load.isHTTPS
+            guard let percent = expected ?? (mayShed ? nil : usual(Self.availability)) else { return [] }
+            func isLow(_ found: Availability) -> Bool { Double(found.served) * 100 < Double(found.offered) * percent }
+            let whole = load.whole.availability
+            let measured = expected == nil ? load.unexcused.availability : whole
+            if isLow(measured) {
+                let figure = "availability \(measured.text)\(expected == nil ? load.unexcusedSuffix : load.suffix)"
+                return [Finding(.failed, "\(figure); the limit is \((percent / 100).percentRoundedDown)")]
+            }
+            guard isLow(whole), !load.excuse.isEmpty else { return [] }
+            let rest = measured.offered == 0 ? "" : "; at other times it was \(measured.percent)"
+            return [Finding(.valid, "availability \(whole.percent)\(load.suffix) is excused by \(load.excuse)\(rest)")]
         }
 
-        private var highLatency: [Finding] {
+        private func highLatency(of load: RunRecord.MeasuredLoad) -> [Finding] {
             let expected = run.scenario.longestP99
-            let seconds = (expected == nil ? run.load.p99WithQuorumMs : run.load.p99WaitMs) / 1_000
+            let seconds = (expected == nil ? load.unexcused : load.whole).p99Ms / 1_000
             guard let limit = expected ?? usual(Self.p99), seconds > limit else { return [] }
-            let figure = "p99 \(Fixed(seconds)) s\(expected == nil ? quorumNote : "")"
+            let figure = "p99 \(Fixed(seconds)) s\(expected == nil ? load.unexcusedSuffix : load.suffix)"
             return [Finding(.failed, "\(figure); the limit is \(Fixed(limit)) s")]
         }
 
@@ -103,19 +121,20 @@ extension Evaluation {
         private var longOutages: [Finding] {
             guard let limit = usual(Self.outage) else { return [] }
             let limited = run.faults.filter { run.scenario.limits[$0.kind]?.outage != nil && !run.scenario.mayStop }
-            let long = run.outages.filter { secondsWithQuorum($0) > limit && !limited.contains(ownerOf: $0) }
-                .sorted { secondsWithQuorum($0) > secondsWithQuorum($1) }
+            let long = run.outages.filter { unexcusedSeconds($0) > limit && !limited.contains(ownerOf: $0) }
+                .sorted { unexcusedSeconds($0) > unexcusedSeconds($1) }
             func length(_ outage: Outage) -> String {
-                "for \(Fixed(secondsWithQuorum(outage))) s\(quorumNote); the limit is \(Fixed(limit)) s"
+                let note = outage.shard == .https ? " without excuse" : quorumNote
+                return "for \(Fixed(unexcusedSeconds(outage))) s\(note); the limit is \(Fixed(limit)) s"
             }
             let ofFaults = run.faults.compactMap { fault in
                 long.first(where: fault.owns).map {
-                    Finding(.failed, "stopped shard \($0.shard) \(length($0))", fault: fault.number)
+                    Finding(.failed, "stopped \($0.shard.outageName) \(length($0))", fault: fault.number)
                 }
             }
             return ofFaults
                 + long.filter { !run.faults.contains(ownerOf: $0) }.prefix(1).map {
-                    Finding(.failed, "without any fault, shard \($0.shard) stopped \(length($0))")
+                    Finding(.failed, "without any fault, \($0.shard.outageName) stopped \(length($0))")
                 }
         }
 
@@ -127,7 +146,8 @@ extension Evaluation {
             let recovery = steady.isSteady(before: run.steady) ? limit.recovery : nil
             let afterEnd: Double = row.neverRecoversAfterHealing ? .infinity : row.recoveryTimeAfterHealing ?? 0
             let costs: [(what: String, seconds: Double, limit: Double?)] = [
-                ("stopped a shard", (row.figures.longest ?? 0) / 1_000, limit.outage),
+                ("stopped a shard", (row.stoppedShards.map(\.milliseconds).max() ?? 0) / 1_000, limit.outage),
+                ("stopped HTTPS", (row.httpsOutage?.milliseconds ?? 0) / 1_000, limit.outage),
                 ("degraded latency", row.recoveryTime ?? .infinity, recovery),
                 ("degraded latency after healing", afterEnd, recovery),
             ]
@@ -158,10 +178,9 @@ extension Evaluation {
 
         private var quorumNote: String { run.withoutQuorum.isEmpty ? "" : " with a quorum" }
 
-        private func secondsWithQuorum(_ outage: Outage) -> Double {
-            run.withoutQuorum.filter { $0.of == outage.shard }.reduce(outage.seconds) { seconds, span in
-                seconds - max(0, min(span.end, outage.end) - max(span.begin, outage.begin))
-            }
+        private func unexcusedSeconds(_ outage: Outage) -> Double {
+            let excuses = outage.shard == .https ? run.httpsExcuses : run.withoutQuorum.filter { $0.of == outage.shard }
+            return excuses.secondsOutside(from: outage.begin, to: outage.end).rounded(places: 4)
         }
     }
 }

@@ -7,7 +7,7 @@ extension Evaluation {
     /// One row for each fault. A long name takes several lines, and below it stands what else matters.
     var faultTable: String {
         guard !rows.isEmpty else { return "no faults\n" }
-        guard !run.scenario.load.isIdle else { return evidenceTable }
+        guard !run.loads.isEmpty else { return evidenceTable }
         let headings = [
             ["", "", "stopped", "median", "longest", "recovery", "late"],
             ["#", "fault", "shards", "outage", "outage", "time", "payments"],
@@ -48,15 +48,16 @@ extension Evaluation {
 extension Evaluation.Row {
     /// Shards with an outage, median and longest outage, recovery time, and late payments.
     var cells: [String] {
-        guard isMeasured else { return ["-", "-", "-", "-", "-"] }
         let outages = [figures.median, figures.longest].map { $0.map(Readable.milliseconds) ?? "-" }
-        return ["\(figures.values.count)"] + outages + [Readable.seconds(recoveryTime ?? .infinity), late.grouped]
+        guard isMeasured else { return ["-"] + outages + ["-", "-"] }
+        return ["\(stoppedShards.count)"] + outages + [Readable.seconds(recoveryTime ?? .infinity), late.grouped]
     }
 
     /// What else a person must know about the fault.
     var notes: [String] {
         guard fault.failure == nil else { return [] }
         var notes = lacksEvidence ? ["left no evidence"] : []
+        if httpsOutage != nil { notes.append("stopped HTTPS") }
         let silent = silentShards
         if !silent.isEmpty { notes.append("nothing served afterwards in \(silent.named)") }
         if kind.part == .map {

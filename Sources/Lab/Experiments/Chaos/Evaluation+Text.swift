@@ -15,15 +15,17 @@ extension Evaluation {
         if run.load.unknown > 0 {
             facts.append(["", "\(run.load.unknown.grouped) of them were in doubt at first, and were queried again"])
         }
-        facts.append(["availability", run.load.availability.text])
-        facts.append(["latency", latency])
-        facts += outageLines.enumerated().map { [$0 == 0 ? "outage" : "", $1] }
-        facts.append([
-            "", "waits under \(Readable.milliseconds(run.outageResolution * 1_000)) may be usual here, and left out",
-        ])
-        if let payees { facts.append(["payees", payees]) }
-        // All of the above are figures of the load.
         if run.scenario.load.isIdle { facts = [] }
+        facts += zip(["availability", ""], run.loads).map { [$0, $1.whole.availability.text + way(of: $1)] }
+        facts += zip(["latency", ""], run.loads).map { [$0, latency(of: $1) + way(of: $1)] }
+        facts += outageLines.enumerated().map { [$0 == 0 ? "outage" : "", $1] }
+        facts += run.loads.map { load in
+            let shortest = Readable.milliseconds((load.isHTTPS ? run.certainOutage : run.outageResolution) * 1_000)
+            return ["", "waits under \(shortest)\(load.suffix) may be usual here, and left out"]
+        }
+        if let payees { facts.append(["payees", payees]) }
+        // All of the above are figures of the loads.
+        if run.loads.isEmpty { facts = [] }
         facts += zip(["gateways", ""], run.gateways?.lines ?? []).map { [$0, $1] }
         let parts = BookCheck.Part.allCases.map { (name: $0.rawValue, count: run.mainPath.counts[$0] ?? 0) }
         let lists = [
@@ -76,7 +78,13 @@ extension Evaluation {
         return parts.joined(separator: " · ")
     }
 
-    private var latency: String {
+    /// Tells the figures of two loads apart.
+    func way(of load: RunRecord.MeasuredLoad) -> String {
+        load.isHTTPS || run.https == nil ? load.suffix : " at the nodes"
+    }
+
+    private func latency(of load: RunRecord.MeasuredLoad) -> String {
+        if load.isHTTPS { return "p99 \(Readable.milliseconds(load.whole.p99Ms))" }
         let times = [run.load.p50Ms, run.load.p99Ms, run.load.p99WaitMs].map(Readable.milliseconds)
         let unknown = run.load.p99WaitMs > run.load.p99Ms && run.load.unknown > 0
         return "p50 \(times[0]), p99 \(times[1])" + (unknown ? ", or \(times[2]) with those without an outcome" : "")
@@ -99,19 +107,24 @@ extension Evaluation {
             let owners = run.faults.filter { $0.owns(outage) }.map { "\($0.number)" }
             let cause = owners.isEmpty ? "without a fault" : "with fault \(owners.joined(separator: ", "))"
             let length = (outage.isOver ? "" : "over ") + Readable.milliseconds(outage.seconds * 1_000)
-            return "\(length) \(cause): shard \(outage.shard), from \(Readable.seconds(outage.begin))"
+            return "\(length) \(cause): \(outage.shard.outageName), from \(Readable.seconds(outage.begin))"
         }
     }
 
     /// What the verdict on the service leaves out.
     var unjudged: [String] {
-        if run.scenario.load.isIdle { return ["without a load, no time and no availability is judged"] }
+        if run.loads.isEmpty { return ["without a load, no time and no availability is judged"] }
         let shards = Set(run.withoutQuorum.map(\.of)).sorted()
         var texts = run.ignoresTimes ? ["outages and latency are not judged, because of --unlimited"] : []
         if run.isMeantToOverload {
             texts.append("only 'expect' judges a load that is meant to be too high")
         } else if !shards.isEmpty {
             texts.append("only 'expect' judges the time in which faults left \(shards.named) no quorum")
+        }
+        if let excuse = run.loads.first(where: \.isHTTPS)?.excuse, !excuse.isEmpty {
+            texts.append("only 'expect' judges HTTPS during \(excuse)")
+        } else if run.https == nil, rows.contains(where: \.kind.needsGateways) {
+            texts.append("the service over HTTPS is not judged, because no load has measured it")
         }
         return texts
     }

@@ -40,7 +40,7 @@ package struct Evaluation: Sendable {
     var findings: [Finding] { Finding.merged(safetyFindings + serviceFindings + (ofProgram?.findings ?? [])) }
     /// Why the run is not valid, the worst first, and remarks. Each is one line.
     package var reasons: [String] { findings.map(\.sentence) }
-    /// The longest outage of any shard during the run, whether or not it belongs to a fault.
+    /// The longest outage of any shard, or of HTTPS, during the run, whether or not it belongs to a fault.
     package var longestOutage: Outage? { run.outages.max { $0.seconds < $1.seconds } }
 }
 
@@ -62,7 +62,7 @@ extension Evaluation {
         let mistakes: [String: [String]]?
         /// For each `Trap`: `met`, `missed` or `notApplicable`.
         let traps: [String: String]?
-        /// The share of the offered payments that were served, from 0 to 1.
+        /// The share of the offered payments that were served, from 0 to 1. Of two loads, the worse one counts.
         let availability: Double?
         let unserved: [Availability.Cause: UInt64]
         let p99Ms, longestOutageMs: Double
@@ -89,8 +89,8 @@ extension Evaluation {
         let traps = ofProgram.map { Dictionary(uniqueKeysWithValues: $0.traps.map { ($0.rawValue, $1.name) }) }
         return Result(
             verdict: verdict, safety: safety, service: service, program: program, mistakes: mistakes, traps: traps,
-            availability: run.load.availability.share,
-            unserved: run.load.availability.unserved, p99Ms: run.load.p99WaitMs,
+            availability: run.availability.share,
+            unserved: run.availability.unserved, p99Ms: run.p99Ms,
             longestOutageMs: (longestOutage?.seconds ?? 0) * 1_000,
             longestCreditDelaySeconds: run.longestWait(for: .credits)?.seconds,
             longestWindowDelaySeconds: run.longestWait(for: .window)?.seconds, reasons: reasons, directory: directory,

@@ -27,7 +27,8 @@ package struct JUnit: Sendable {
             }
             verdicts.append(("program", program.findings))
         }
-        let remarks = evaluation.ofProgram?.remarks.map(\.sentence) ?? []
+        let excuses = evaluation.serviceFindings.filter { $0.verdict == .valid && $0.faults.isEmpty }
+        let remarks = (excuses + (evaluation.ofProgram?.remarks ?? [])).map(\.sentence)
         add(faults + verdicts.map { ($0, $1.filter { $0.verdict != .valid }) }, named: name, remarks: remarks)
     }
 

@@ -37,7 +37,7 @@ extension ReportPage {
         }
         // The shortest outages are left out until the rest fits.
         for count in lanes.indices.reversed().map({ $0 + 1 }) {
-            let title = "When payments were served: \(count) of \(lanes.count.counted("stopped shard"))"
+            let title = "When payments were served: \(count) of \(lanes.count.counted("outage"))"
             let chart: Markup = "\(Lane.chart(title, Array(lanes.prefix(count)), on: axis))\(axis.labels)"
             if chart.size <= room { return chart }
         }

@@ -42,10 +42,11 @@ extension ReportPage {
             }
         }
         guard !rows.isEmpty else { return "" }
-        let chart = DotChart("Time until a shard served payments again", rows)
+        let chart = DotChart("Time until payments were served again", rows)
         let note = """
-            A dot is the outage of one shard after one fault. The black line is the median. After six faults, a grey \
-            band shows the 95% confidence interval of the median. A dashed line is a limit of the scenario.
+            A dot is the outage of one shard, or of HTTPS, after one fault. The black line is the median. After six \
+            faults, a grey band shows the 95% confidence interval of the median. A dashed line is a limit of the \
+            scenario.
             """
         return Page.plot("Outages", note: note, [chart.markup])
     }

@@ -12,13 +12,16 @@ extension ReportPage {
             return "<p class='lead'><b>\(name)</b> \(Mark.verdict(verdict.rawValue)) \(sentences)</p>\n"
         }
         let safe = evaluation.safety == .valid ? ["no payment was \(harm)\(recovery)"] : []
-        let served = run.load.availability.causes.map { "not served: \($0)" } ?? "every payment was served"
+        let served = run.loads.map { load in
+            let way = evaluation.way(of: load)
+            return load.whole.availability.causes.map { "not served\(way): \($0)" } ?? "every payment was served\(way)"
+        }
         let payees = evaluation.payees.map { [$0] } ?? []
         var lead = [
             line("Safety", evaluation.safety, safe + evaluation.safetyFindings.map(\.sentence)),
             line(
                 "Service", evaluation.service,
-                evaluation.serviceFindings.map(\.sentence) + (run.scenario.load.isIdle ? [] : [served] + payees)
+                evaluation.serviceFindings.map(\.sentence) + (served.isEmpty ? [] : served + payees)
                     + evaluation.unjudged),
         ]
         if let verdict = evaluation.program, let program = evaluation.ofProgram {
@@ -55,16 +58,19 @@ extension ReportPage {
     }
 
     private static func figures(_ run: RunRecord, _ evaluation: Evaluation) -> [(value: String, name: String)] {
-        guard !run.scenario.load.isIdle else { return [] }
+        guard !run.loads.isEmpty else { return [] }
         let late = run.tenths.reduce(0) { $0 + $1.overdue }
         let longest = evaluation.longestOutage?.milliseconds
+        let service = [
+            (longest.map(Readable.milliseconds) ?? "–", "longest outage"),
+            (run.availability.percent, "availability"), (Readable.milliseconds(run.p99Ms), "p99"),
+        ]
+        guard !run.scenario.load.isIdle else { return service }
         return [
             (run.accepted.grouped, "accepted of \(run.load.sent.grouped) payments"),
             (run.lost?.grouped ?? "?", "lost"), (run.audit?.duplicated.grouped ?? "?", "duplicated"),
             (run.unknown.grouped, "outcome unknown"),
             (late.grouped, "slower than \(Readable.milliseconds(run.lateLimitMs))"),
-            (longest.map(Readable.milliseconds) ?? "–", "longest outage of a shard"),
-            (run.load.availability.percent, "availability"), (Readable.milliseconds(run.load.p99WaitMs), "p99"),
-        ]
+        ] + service
     }
 }

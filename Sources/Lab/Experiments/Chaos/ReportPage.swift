@@ -28,5 +28,5 @@ package enum ReportPage {
     /// The `id` of a fault's row on the page.
     static func id(of fault: RunRecord.Fault) -> String { "fault-\(fault.number)" }
 
-    static func name(ofShard shard: ShardID) -> String { shard.isDirectory ? "directory" : "shard \(shard)" }
+    static func name(ofShard shard: ShardID) -> String { shard.isDirectory ? "directory" : shard.outageName }
 }

@@ -7,6 +7,7 @@ import SuanpanHTTP
 import SuanpanSupervisor
 import SuanpanText
 import SuanpanWire
+import SuanpanWorkload
 import SuanpanWorkspace
 
 /// Three banks that pay each other through the gateways. They use only HTTPS, each with its own certificate.
@@ -25,6 +26,10 @@ actor GatewayLoad {
     /// How many orders may be in flight. Each needs a connection, and retries. Without a limit, the handshakes and
     /// retries after an outage can take this process's CPU from the run, which then ends no fault and sees no recovery.
     private static let mostInFlight = 128
+
+    /// How long a request waits for a silent gateway if there is another one, and how long that gateway is avoided.
+    private static let patience = Duration.seconds(2)
+    private static let avoidance = Duration.seconds(5)
 
     /// A `PUT` that is the same in each try.
     struct Order {
@@ -52,6 +57,8 @@ actor GatewayLoad {
     }
 
     let workspace: Workspace
+    /// Without pauses, a silent gateway is only busy, and giving up on it would add handshakes to its work.
+    private let expectsPauses: Bool
     var books = GatewayBooks()
     var orders: [Order] = []
     var isSending = true
@@ -68,8 +75,15 @@ actor GatewayLoad {
     private var inFlight = 0
     /// The orders that wait until another one has ended, the oldest first.
     private var waiting: [CheckedContinuation<Void, Never>] = []
+    /// When each new payment was due, and when it ended; `nil` = it has not.
+    private var timings: [(due: MonotonicTime, end: MonotonicTime?, cause: Availability.Cause?)] = []
+    /// For each gateway that was silent, when one request may try it again.
+    private var avoidedUntil: [Int: ContinuousClock.Instant] = [:]
 
-    init(_ workspace: Workspace) { self.workspace = workspace }
+    init(_ workspace: Workspace, expectsPauses: Bool) {
+        self.workspace = workspace
+        self.expectsPauses = expectsPauses
+    }
 
     /// Admits the banks, and lets them pay.
     func start(rate: Int) async throws {
@@ -95,6 +109,23 @@ actor GatewayLoad {
         }
         watchers.append(Task { try await watchProcesses() })
         senders = Task { try await send(rate: rate) }
+        // The gateways take a moment to connect for the new banks, which is no outage.
+        try await waitUntil(for: .seconds(15)) { isSteady }
+    }
+
+    /// Whether payments are served, and none of the last two seconds has waited long enough for an outage.
+    var isSteady: Bool {
+        let now = Clocks.monotonic()
+        let recent = timings.reversed().prefix { now - $0.due < .seconds(2) }
+        return recent.contains { $0.cause == nil && now - $0.due > .seconds(1) }
+            && recent.allSatisfy { ($0.end ?? now) - $0.due < .milliseconds(500) }
+    }
+
+    /// The payments that were due since the clock began.
+    func waits(on clock: RunClock) -> [GatewayWait] {
+        timings.filter { $0.due >= clock.start }.map {
+            GatewayWait(due: clock.seconds(at: $0.due), end: $0.end.map(clock.seconds) ?? clock.now, cause: $0.cause)
+        }
     }
 
     func stop() {
@@ -122,6 +153,7 @@ actor GatewayLoad {
         try await withThrowingDiscardingTaskGroup { group in
             let start = ContinuousClock.now
             for number in 0... {
+                timings.append((Clocks.monotonic(), nil, .unknown))
                 group.addTask { try await self.pay(number) }
                 try await Task.sleep(until: start + .seconds(number + 1) / rate)
                 guard isSending else { break }
@@ -143,10 +175,12 @@ actor GatewayLoad {
             """#
         let payment = order("payments", from: debtor, to: creditor, amount: amount, fields)
         // An impatient sender tries another gateway before the first one has responded.
-        async let twin = number % 7 == 0 ? submit(payment, at: number + 1) : false
-        let isAccepted = try await submit(payment, at: number)
+        async let twin = number % 7 == 0 ? submit(payment, at: number + 1) : nil
+        let outcome = try await submit(payment, at: number)
+        timings[number].end = Clocks.monotonic()
+        if let outcome { timings[number].cause = outcome.blamesBank ? .bankBlamed : nil }
         _ = try await twin
-        if isAccepted, number % 11 == 0 {
+        if outcome == .accepted, number % 11 == 0 {
             let fields = #""original":"\#(payment.id)","originalAmount":"\#(amount)""#
             try await submit(order("refunds", from: creditor, to: debtor, amount: amount / 2, fields), at: number + 1)
         }
@@ -167,9 +201,9 @@ actor GatewayLoad {
         return orders[orders.count - 1]
     }
 
-    /// Sends an order until it has a final outcome. Returns whether it is accepted.
+    /// Sends an order until it has a final outcome. Returns `nil` after an error.
     @discardableResult
-    func submit(_ order: Order, at gateway: Int) async throws -> Bool {
+    func submit(_ order: Order, at gateway: Int) async throws -> Outcome? {
         if inFlight < Self.mostInFlight { inFlight += 1 } else { await withCheckedContinuation { waiting.append($0) } }
         defer { if waiting.isEmpty { inFlight -= 1 } else { waiting.removeFirst().resume() } }
         try Task.checkCancellation()
@@ -178,14 +212,13 @@ actor GatewayLoad {
     }
 
     /// Notes the outcome that the response has.
-    private func put(_ path: String, _ body: String, as bank: ParticipantID, at gateway: Int) async throws -> Bool {
+    private func put(_ path: String, _ body: String, as bank: ParticipantID, at gateway: Int) async throws -> Outcome? {
         let request = HTTPRequest(.PUT, path, headers: ["Content-Type": "application/json"], body: body)
-        guard let payment: Payment = try await call(request, as: bank, at: gateway) else { return false }
+        guard let payment: Payment = try await call(request, as: bank, at: gateway) else { return nil }
         books.payments[payment.id]?.outcomes.append(.init(payment.outcome, window: payment.window))
-        if !Self.outcomes.contains(where: { $0.name == payment.outcome }) {
-            books.errors.append("\(payment.id) was rejected with \(payment.outcome)")
-        }
-        return payment.outcome == Outcome.accepted.name
+        let outcome = Self.outcomes.first { $0.name == payment.outcome }
+        if outcome == nil { books.errors.append("\(payment.id) was rejected with \(payment.outcome)") }
+        return outcome
     }
 
     // MARK: - Events
@@ -198,7 +231,7 @@ actor GatewayLoad {
         try await withThrowingDiscardingTaskGroup { group in
             var after = ""
             for gateway in 0... {
-                let request = HTTPRequest(.GET, "/v1/events?wait=5\(after)")
+                let request = HTTPRequest(.GET, "/v1/events?wait=1\(after)")
                 guard let page: Page = try await call(request, as: bank, at: gateway) else { return }
                 after = "&after=\(page.next)"
                 for event in page.events {
@@ -229,7 +262,7 @@ actor GatewayLoad {
         let gateways = clients[bank] ?? []
         let end = ContinuousClock.now + .seconds(Run.timeout)
         for number in first... {
-            let response = try? await gateways[number % gateways.count].send(request, timeout: .seconds(15))
+            let response = await send(request, to: gateways, preferring: number)
             if let response, response.status == .ok, let reply = try? JSON.decode(Reply.self, from: response.bytes) {
                 return reply
             }
@@ -242,6 +275,20 @@ actor GatewayLoad {
             try await Task.sleep(for: .milliseconds(100))
         }
         return nil
+    }
+
+    /// Sends a request once. Like a load balancer, it avoids a gateway that hangs.
+    private func send(_ request: HTTPRequest, to gateways: [HTTPClient], preferring first: Int) async -> HTTPResponse? {
+        let start = ContinuousClock.now
+        let inTurn = gateways.indices.map { (first + $0) % gateways.count }
+        let usable = inTurn.filter { avoidedUntil[$0] ?? start <= start }
+        let chosen = usable.first ?? inTurn[0]
+        if avoidedUntil[chosen] != nil { avoidedUntil[chosen] = start + Self.avoidance }
+        let timeout = expectsPauses && usable.count > 1 ? Self.patience : .seconds(15)
+        let response = try? await gateways[chosen].send(request, timeout: timeout)
+        let wasSilent = expectsPauses && response == nil && .now >= start + Self.patience
+        avoidedUntil[chosen] = wasSilent ? .now + Self.avoidance : nil
+        return response
     }
 
     /// The supervisor restarts a gateway that has crashed. Only its new process id shows that.

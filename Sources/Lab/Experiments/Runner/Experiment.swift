@@ -75,10 +75,12 @@ package struct Experiment: Sendable {
         let books: GatewayBooks?
         do {
             try await parties.start()
-            record = try await Run(self, parties).measure()
+            let run = try await Run(self, parties)
+            record = try await run.measure()
             record.program = try await parties.program?.finish(after: record)
             if record.program != nil, Task.isShuttingDownGracefully { record.interrupted = true }
             books = try await parties.gatewayBooks(after: record)
+            if let waits = await parties.gateways?.waits(on: run.clock) { record.add(waits) }
             record.repeats = try await parties.repeats(after: record)
             record.books = try await parties.closeBooks(after: record)
         } catch {
@@ -157,7 +159,7 @@ extension Scenario {
                 "'\(name)' has traps for your program: name it, as in 'suanpan chaos run integration -- ./payer'")
         }
         guard load.isIdle else { return }
-        guard hasProgram else {
+        guard hasProgram || hasLoad else {
             throw .usage(
                 "'\(name)' has a rate of 0, so only your program would pay: name it, as in 'suanpan chaos run "
                     + "integration -- ./payer'")

@@ -30,7 +30,8 @@ final class Parties {
         self.scenario = scenario
         self.testbed = testbed
         bookkeeper = keepsBooks ? try Bookkeeper(testbed) : nil
-        gateways = scenario.gateways.map { _ in GatewayLoad(testbed.workspace) }
+        let hasPauses = scenario.steps.contains { $0.fault.kind == .pauseGateway }
+        gateways = scenario.gateways.map { _ in GatewayLoad(testbed.workspace, expectsPauses: hasPauses) }
     }
 
     /// The banks that the scenario fails one by one.

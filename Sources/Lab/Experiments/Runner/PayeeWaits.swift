@@ -67,14 +67,8 @@ extension RunRecord {
     func longestWait(
         for kind: PayeeWaits.Kind, without excused: [Span<ShardID>] = []
     ) -> (shard: ShardID, seconds: Double)? {
-        let excused = excused.sorted { $0.begin < $1.begin }
-        return (payeeWaits ?? []).filter { $0.value == kind.rawValue }.map { wait in
-            var (seconds, from) = (0.0, wait.begin)
-            for span in excused where span.begin < wait.end {
-                seconds += max(0, span.begin - from)
-                from = max(from, span.end)
-            }
-            return (shard: wait.of, seconds: seconds + max(0, wait.end - from))
+        (payeeWaits ?? []).filter { $0.value == kind.rawValue }.map { wait in
+            (shard: wait.of, seconds: excused.secondsOutside(from: wait.begin, to: wait.end))
         }.max { $0.seconds < $1.seconds }
     }
 }

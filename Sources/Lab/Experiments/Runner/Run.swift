@@ -167,7 +167,7 @@ final class Run {
         await program.start(clock)
         let state = await program.state
         if timeline.origin == .infinity, state == .active || state == .gone { timeline.origin = clock.now }
-        if state == .gone, scenario.load.isIdle { skipped += timeline.cutShort() }
+        if state == .gone, !scenario.hasLoad { skipped += timeline.cutShort() }
     }
 
     /// Ends the baseline. From now on, a payment is late if it takes over twice the baseline's median p99, and
@@ -232,6 +232,8 @@ final class Run {
             if seconds > Self.timeout { noteOutage(silent) }
             return false
         }
+        // An outage of HTTPS must not reach into the last second, which is to be the steady one.
+        if seconds < 15, await parties.gateways?.isSteady == false { return false }
         if scenario.load.isIdle { return true }
         // A busy machine may never regain the steady state. But before a limit is missed, its time must have passed.
         let longestLimit = scenario.limits.values.compactMap(\.recovery).max() ?? 0

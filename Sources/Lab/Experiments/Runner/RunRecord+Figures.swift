@@ -22,12 +22,12 @@ package struct RunFigure: Sendable {
 extension RunRecord {
     package var figures: [RunFigure] { (loadFigures + costFigures + faultFigures + caseFigures).compactMap { $0 } }
 
+    private var unserved: UInt64 { loads.flatMap(\.whole.availability.unserved.values).reduce(0, +) }
+
     private var loadFigures: [RunFigure?] {
         [
             RunFigure("throughput, TPS", load.acceptedPerSecond, .high, Readable.whole),
-            RunFigure(
-                "payments not served", Double(load.availability.offered - load.availability.served), .zero,
-                Readable.whole),
+            RunFigure("payments not served", Double(unserved), .zero, Readable.whole),
             RunFigure("latency, p50", load.p50Ms, .low, Readable.milliseconds),
             RunFigure("latency, p99", load.p99Ms, .low, Readable.milliseconds),
             RunFigure("latency, p99.9", load.p999Ms, .low, Readable.milliseconds),
@@ -61,12 +61,14 @@ extension RunRecord {
         // A bank that fails stops no shard.
         guard faults.contains(where: { $0.kind != .bank }) else { return [] }
         let rows = Evaluation(self).rows.filter(\.isInjected)
-        let outages = Evaluation.Outages(rows.map(\.figures.values))
+        let outages = Evaluation.Outages(rows.map { $0.stoppedShards.map(\.milliseconds) })
+        let ofHTTPS = https.map { _ in rows.compactMap(\.httpsOutage?.milliseconds).max() ?? 0 }
         let recovery = rows.map { $0.recoveryTime ?? .infinity }.max()
         return [
             RunFigure("late payments", Double(tenths.map(\.overdue).reduce(0, +)), .low, Readable.whole),
             RunFigure("median outage of a shard", outages.median, .low, Readable.milliseconds),
             RunFigure("longest outage of a shard", outages.longest, .low, Readable.milliseconds),
+            RunFigure("longest outage of HTTPS", ofHTTPS, .low, Readable.milliseconds),
             RunFigure("longest recovery time", recovery, .low, Readable.seconds),
         ] + moveFigures
     }

@@ -166,7 +166,7 @@ package struct RunRecord: Codable, Sendable {
     package var faults: [Fault] = []
     package var nodeSpans: [Span<NodeID>] = []
     package var leaderSpans: [Span<ShardID>] = []
-    /// The outages of all shards, in the order of time, without the short waits that the baseline has too.
+    /// The outages of all shards and of HTTPS, in the order of time, without the short waits that the baseline has too.
     package var outages: [Outage] = []
     /// An outage of fewer seconds may have been left out.
     package var outageResolution = doubtfulWaits.lowerBound
@@ -201,6 +201,8 @@ package struct RunRecord: Codable, Sendable {
     package var feeds: FeedFigures?
     package var windows: Windows?
     package var gateways: GatewayCheck?
+    /// `nil` = no HTTPS load was measured.
+    var https: GatewayService?
     package var program: ProgramRecord?
     package var books: BookCheck?
     package var repeats: Repeats?
@@ -240,17 +242,19 @@ extension RunRecord {
     /// No shorter wait is an outage, and every longer one is. In seconds.
     static let doubtfulWaits = 0.01...0.5
 
+    /// A wait of so many seconds is an outage, whatever the baseline has.
+    var certainOutage: Double { scenario.limits.values.compactMap(\.outage).reduce(Self.doubtfulWaits.upperBound, min) }
+
     /// Sets `outages`, without the waits that a shard has even without a fault, because banks and disks take their
     /// time. An outage is twice as long as the shard's longest wait in a typical second of the baseline, or misses a
     /// limit.
     package mutating func findOutages(among waits: [Outage]) {
-        let certain = scenario.limits.values.compactMap(\.outage).reduce(Self.doubtfulWaits.upperBound, min)
         let shortest = Dictionary(grouping: waits, by: \.shard).mapValues { waits in
             var longest = [Double](repeating: 0, count: max(Int(steady.rounded()), 1))
             for wait in waits where wait.end < min(steady, Double(longest.count)) {
                 longest[Int(wait.end)] = max(longest[Int(wait.end)], wait.seconds)
             }
-            return max(min(2 * (longest.median ?? 0), certain), Self.doubtfulWaits.lowerBound)
+            return max(min(2 * (longest.median ?? 0), certainOutage), Self.doubtfulWaits.lowerBound)
         }
         outages = waits.filter { $0.seconds >= shortest[$0.shard]! }.sorted {
             ($0.begin, $0.shard) < ($1.begin, $1.shard)

@@ -22,3 +22,15 @@ package struct RunSpans<ID: Identifier>: Sendable {
         (closed + Array(open.values)).sorted { ($0.of, $0.begin) < ($1.of, $1.begin) }
     }
 }
+
+extension [RunRecord.Span<ShardID>] {
+    /// How much of a time lies in none of the spans, which may overlap.
+    func secondsOutside(from begin: Double, to end: Double) -> Double {
+        var (seconds, from) = (0.0, begin)
+        for span in sorted(by: { $0.begin < $1.begin }) where span.begin < end {
+            seconds += Swift.max(0, span.begin - from)
+            from = Swift.max(from, span.end)
+        }
+        return seconds + Swift.max(0, end - from)
+    }
+}

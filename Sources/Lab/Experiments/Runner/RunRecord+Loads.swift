@@ -1,0 +1,42 @@
+import SuanpanWorkload
+
+struct ServiceFigures: Codable, Sendable {
+    var availability: Availability
+    var p99Ms: Double
+}
+
+extension RunRecord {
+    /// The main load, or the HTTPS load. Each is judged alone, or the larger one would hide the other's failures.
+    struct MeasuredLoad {
+        let isHTTPS: Bool
+        let whole: ServiceFigures
+        /// Leaves out the payments that the injected faults made impossible.
+        let unexcused: ServiceFigures
+        /// What made them impossible; empty = nothing did.
+        let excuse: String
+
+        /// What follows a figure in a sentence.
+        var suffix: String { isHTTPS ? " over HTTPS" : "" }
+        var unexcusedSuffix: String { suffix + (excuse.isEmpty ? "" : isHTTPS ? " without excuse" : " with a quorum") }
+    }
+
+    static let lostQuorum = "a lost quorum"
+
+    var loads: [MeasuredLoad] {
+        let main = MeasuredLoad(
+            isHTTPS: false, whole: ServiceFigures(availability: load.availability, p99Ms: load.p99WaitMs),
+            unexcused: ServiceFigures(availability: load.availabilityWithQuorum, p99Ms: load.p99WithQuorumMs),
+            excuse: withoutQuorum.isEmpty ? "" : Self.lostQuorum)
+        let excuse = Set(httpsExcuses.map(\.value)).sorted().joined(separator: " and ")
+        let other = https.map { MeasuredLoad(isHTTPS: true, whole: $0.whole, unexcused: $0.unexcused, excuse: excuse) }
+        return [scenario.load.isIdle ? nil : main, other].compactMap { $0 }
+    }
+
+    /// The lowest availability of any load.
+    package var availability: Availability {
+        loads.map(\.whole.availability).min { $0.share ?? 1 < $1.share ?? 1 } ?? Availability()
+    }
+
+    /// The highest p99 of any load.
+    var p99Ms: Double { loads.map(\.whole.p99Ms).max() ?? 0 }
+}
