@@ -194,7 +194,8 @@ let tests: [Target] = [
         "GatewayStoreTests", imports: "ClearingModel", "ClientCore", "Digests", "GatewayStore", "SQL", "TestKit", "Wire"
     ),
     test(
-        "GatewayTests", imports: "Audit", "ClearingModel", "Digests", "EngineTestKit", "Gateway", "GatewayModel",
+        "GatewayTests", imports: "Audit", "ClearingModel", "Digests", "EngineTestKit", "Faults", "Gateway",
+        "GatewayModel",
         "GatewayStore", "HTTP", "SQL", "SuanpanClient", "TLS", "TestKit", "ToolTestKit", "Wire", "Logging", "NIOCore",
         "NIOHTTP1", "NIOPosix"),
     test("GrowthTests", imports: "ClearingModel", "Growth", "Wire"),

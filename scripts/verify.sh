@@ -59,7 +59,7 @@ run_slice() {
             step 'PostgreSQL, schemathesis, Chromium' Tests/Judges/gateway-test.sh
             step 'the card link and pyiso8583' Tests/Judges/card-test.sh
             ;;
-        integration) step 'the examples and three bugs under chaos' Tests/Judges/integration.sh ;;
+        integration) step 'the examples and planted bugs in traps' Tests/Judges/integration.py ;;
         conformance) skip_code=77 step 'ISO 20022 samples (SUANPAN_TEST_DATA)' Tests/Judges/conformance.sh ;;
         fuzz) step 'the parsers under libFuzzer' scripts/fuzz.sh ;;
         oversight)

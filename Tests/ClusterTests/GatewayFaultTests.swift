@@ -17,6 +17,13 @@ extension RealProcesses {
         #expect(try payers[1].put(path, body).status == 0)
         #expect(try payers[1].put(path, body).status == 200)
 
+        // The oldest fault comes first, and a request for the day uses up none.
+        for words in [["lose-response"], ["refuse-request", "--status", "429"], ["refuse-request"]] {
+            try cluster.mustRun(["cluster"] + words)
+        }
+        #expect(try payers[0].get("/v1/caller").status == 200)
+        #expect(try (1...4).map { _ in try payers[0].put(path, body).status } == [0, 429, 503, 200])
+
         try cluster.mustRun(["cluster", "delay-response", "--delay", "1s"])
         let start = ContinuousClock.now
         #expect(try payers[0].put(path, body).status == 200 && start.duration(to: .now) >= .seconds(1))

@@ -255,6 +255,7 @@ struct ScenarioFileTests {
         ("partition: ▸all", "no links to others", "ring"),
         ("slow: {▸clients: 3}", "unknown key 'clients'", "node, from, to"),
         ("loseResponse: ▸0", "the count", "1"),
+        ("refuseRequest: {count: 1, status: ▸500}", "status", "429"),
         ("delayResponse: ▸{count: 1}", "has no 'delay'", "delay"),
         ("pauseGateway: ▸2", "no gateway 2", "1 to 1"),
         ("slow: {node: 3, delay: ▸200s}", "64 MiB", "give at most"),

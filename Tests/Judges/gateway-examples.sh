@@ -61,7 +61,7 @@ put 3002 "refunds/3002-3002-$day-back" "{$money, \"original\": \"$original\", \"
 put 3001 "payments/3001-3001-$day-stray" "{$money, \"creditor\": {\"participant\": 3002}}"
 await "suspense 6222 0212 3456 7890" "SELECT account FROM entries WHERE amount = 100 ORDER BY type"
 # The payer keeps the id that it has stored, even if the day is another one by now.
-sql payer.sqlite "INSERT INTO orders VALUES ('order/3', '3001-3001-20200101-order/3')" >/dev/null
+sql payer.sqlite "INSERT INTO orders VALUES ('order/3', '3001-3001-20200101-order/3', NULL)" >/dev/null
 if pay order/3 2>/dev/null; then fail "the payer has taken a new id for an old order"; fi
 
 run_page docs/concepts/abroad.md

@@ -1,7 +1,7 @@
 """Authorises credits to its accounts, and books each payment once. It declines debits: they need a hold on the funds.
 
 eval "$(suanpan cluster env)"; suanpan gateway add $SUANPAN_PARTICIPANT --no-stand-in; python3 bank.py
-suanpan chaos run integration -- python3 bank.py
+suanpan chaos run integration --crash -- python3 bank.py
 """
 import json, os, requests, sqlite3, sys, threading, time
 
@@ -22,9 +22,13 @@ def call(method, path, ends=(200,), **more):
         except requests.RequestException as error: print(f"{method} {path}: {type(error).__name__}", file=sys.stderr)
         time.sleep(1)
 
+def report(ledger_id):
+    with open(journal, "a") as file: file.write(json.dumps({"booking": ledger_id}) + "\n")
+
 def decide(payment):  # A request may come twice. An approval books nothing: the event `credit` follows.
     if payment["authorisedBy"] == "debtor": return {"approved": False, "reason": "debitDeclined"}
-    if payment["creditor"].get("account") in ACCOUNTS: return {"approved": True}
+    # A credit without an account is for the bank itself, and waits for a clerk.
+    if payment["creditor"].get("account") in (None, *ACCOUNTS): return {"approved": True}
     return {"approved": False, "reason": "creditorAccountUnknown"}
 
 def authorise():  # In a thread of its own, so that no request waits while credits are booked.
@@ -38,6 +42,9 @@ threading.Thread(target=authorise, daemon=True).start()
 books = sqlite3.connect(os.path.join(os.path.dirname(journal), "bank.sqlite"))
 books.executescript("""CREATE TABLE IF NOT EXISTS entries (ledgerId PRIMARY KEY, id, type, account, amount);
     CREATE TABLE IF NOT EXISTS cursor AS SELECT NULL AS next""")
+# A crash may have come between a write to the journal and the commit of the books. The books count.
+open(journal, "w").close()
+for [ledger_id] in books.execute("SELECT ledgerId FROM entries WHERE type = 'credit'"): report(ledger_id)
 while True:
     [cursor] = books.execute("SELECT next FROM cursor").fetchone()
     page = call("GET", "events", params={"after": cursor, "wait": 30})
@@ -50,8 +57,7 @@ while True:
                     [account] = books.execute(query, [payment["original"], kind]).fetchone()
                 entry = books.execute("INSERT OR IGNORE INTO entries VALUES (?, ?, ?, ?, ?)", (payment["ledgerId"],
                     payment["id"], kind, account if account in ACCOUNTS else "suspense", int(payment["amount"])))
-                if entry.rowcount and kind == "credit":
-                    with open(journal, "a") as file: file.write(json.dumps({"booking": payment["ledgerId"]}) + "\n")
+                if entry.rowcount and kind == "credit": report(payment["ledgerId"])
             elif kind == "lost" and payment:  # After a disaster. If it is sent again, it comes as a new event.
                 books.execute("DELETE FROM entries WHERE ledgerId = ?", [payment["ledgerId"]])
         books.execute("UPDATE cursor SET next = ?", [page["next"]])

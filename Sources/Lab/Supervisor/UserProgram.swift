@@ -19,6 +19,9 @@ package struct UserProgram: Sendable {
         package let code: Int32
         /// Whether it was killed, because it still ran at the end of its grace time.
         package let wasLate: Bool
+
+        /// Whether `crash` may be the cause. A reaper that has only just started dies of the request itself.
+        package var isKill: Bool { [SIGKILL, UserProgram.killRequest].contains(code - 128) }
     }
 
     private struct Stop {

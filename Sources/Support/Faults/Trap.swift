@@ -3,22 +3,23 @@
 /// A chaos run sets the traps of each kind of request in this order. The raw value is the name in JSON.
 package enum Trap: String, CaseIterable, Codable, Sendable {
     // For a payer.
-    case crashInPayment, lostResponse, tooManyRequests, newDay, rejection, unknownThenRejected, unknownThenAccepted
-    case lostRequest, lateRequest, earlyLookUp, unavailable, lateCancellation, lateResponse
+    case crashInPayment, lostResponse, tooManyRequests, newDay, rejection, lostRejection, unknownThenRejected
+    case unknownThenAccepted, lostRequest, lateRequest, earlyLookUp, unavailable, lateCancellation, lateResponse
     // For a bank.
     case backlog, crashInPage, repeatInPage, repeatInNextPage, failedEventPolls, crashAfterPage, lateRepeat, emptyPage
-    case failedAuthorisationPolls, failedAnswers, vanishedRequest, failedApproval
+    case failedAuthorisationPolls, failedAnswers, vanishedRequest, failedApproval, sameReference
 
     /// The kind of request that meets it.
     package var request: ProgramRequest.Kind {
         switch self {
-        case .crashInPayment, .lostResponse, .tooManyRequests, .newDay, .rejection, .unknownThenRejected,
+        case .crashInPayment, .lostResponse, .tooManyRequests, .newDay, .rejection, .lostRejection,
+            .unknownThenRejected,
             .unknownThenAccepted, .lostRequest, .lateRequest, .unavailable, .lateResponse:
             .payment
         case .earlyLookUp: .lookUp
         case .lateCancellation: .cancellation
         case .backlog, .crashInPage, .repeatInPage, .repeatInNextPage, .failedEventPolls, .crashAfterPage, .lateRepeat,
-            .emptyPage:
+            .emptyPage, .sameReference:
             .eventPoll
         case .failedAuthorisationPolls: .authorisationPoll
         case .failedAnswers, .vanishedRequest, .failedApproval: .answer
@@ -37,8 +38,8 @@ package enum Trap: String, CaseIterable, Codable, Sendable {
     package var isForPayer: Bool { [.payment, .lookUp, .cancellation].contains(request) }
     package var isCrash: Bool { [.crashInPayment, .crashInPage, .crashAfterPage].contains(self) }
 
-    /// Whether it hits a further request about an order that another trap has left in doubt.
-    package var isFollowUp: Bool { [.tooManyRequests, .earlyLookUp, .lateCancellation].contains(self) }
+    /// Whether it follows from other traps, and so takes no new order, page or answer.
+    package var isFollowUp: Bool { [.tooManyRequests, .earlyLookUp, .lateCancellation, .sameReference].contains(self) }
 
     /// Its name in reports.
     package var text: String {
@@ -48,6 +49,7 @@ package enum Trap: String, CaseIterable, Codable, Sendable {
         case .tooManyRequests: "paid, but the retry gets 429"
         case .newDay: "paid, then the day changes"
         case .rejection: "200, but rejected"
+        case .lostRejection: "rejected, but the response is lost"
         case .unknownThenRejected: "202, then rejected"
         case .unknownThenAccepted: "202, then accepted"
         case .lostRequest: "the request is lost"
@@ -68,6 +70,7 @@ package enum Trap: String, CaseIterable, Codable, Sendable {
         case .failedAnswers: "answers do not arrive"
         case .vanishedRequest: "an answer gets 404"
         case .failedApproval: "an approved credit fails"
+        case .sameReference: "a reference again, on the next day"
         }
     }
 }

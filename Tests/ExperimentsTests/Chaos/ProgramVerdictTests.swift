@@ -86,7 +86,7 @@ struct ProgramVerdictTests {
         program.journal = []
         pay(1, .insufficientFunds)
         believe("A", 1, "rejected")
-        #expect(found == [:] && Evaluation(run).verdict == .unknown)
+        #expect(found == [:] && Evaluation(run).verdict == .inconclusive)
     }
 
     @Test mutating func anOrderPaidTwice() {
@@ -182,9 +182,11 @@ struct ProgramVerdictTests {
         #expect(found == [:])
     }
 
-    @Test mutating func withoutAJournalOnlyTheExitCounts() {
+    @Test mutating func withoutAJournalNoProgramPasses() {
+        pay(2, at: 20)
         program.journal = [""]
-        #expect(Evaluation(run).program == .valid && Evaluation(run).reasons.contains { $0.hasPrefix("no journal") })
+        #expect(
+            Evaluation(run).program == .inconclusive && Evaluation(run).reasons.contains { $0.hasPrefix("no journal") })
         program.exitCode = 3
         expect(.exit, "code 3")
         program.wasKilled = true
@@ -213,6 +215,71 @@ struct ProgramVerdictTests {
         program.payments = []
         program.isComplete = false
         #expect(found == [:] && Evaluation(run).verdict == .unknown)
+    }
+
+    // MARK: - Traps
+
+    /// The program has sent these kinds of requests, and has met their traps. It has not been crashed.
+    private mutating func meetTraps(of kinds: ProgramRequest.Kind...) {
+        var traps = TrapRecord(planned: Trap.allCases.filter { !$0.isCrash })
+        for kind in kinds { traps.add(kind, status: 200, begin: 1, end: 2) }
+        traps.hits = traps.planned.filter { kinds.contains($0.request) }.flatMap {
+            repeatElement(TrapRecord.Hit($0, time: 1), count: $0.hits)
+        }
+        program.traps = traps
+    }
+
+    @Test(arguments: [Trap.rejection, .lateRequest, .failedEventPolls, .vanishedRequest])
+    mutating func aMissedTrapIsInconclusiveUnlessThereIsAMistake(trap: Trap) throws {
+        meetTraps(of: .payment, .eventPoll, .answer)
+        #expect(Evaluation(run).verdict == .valid)
+        let position = try #require(program.traps?.hits.firstIndex { $0.trap == trap })
+        program.traps?.hits.remove(at: position)
+        let evaluation = Evaluation(run)
+        #expect(evaluation.verdict == .inconclusive && evaluation.reasons[0].contains(trap.text))
+        var junit = JUnit()
+        junit.add(evaluation, named: "run")
+        #expect(junit.xml.contains("name=\"trap: \(trap.text)\"><skipped"))
+        book(1)
+        expect(.bookedTwice, "lines 3 and 4")
+    }
+
+    @Test mutating func trapsThatCannotApplyAreNamedAndDoNotCount() {
+        program.journal.removeLast()
+        meetTraps(of: .payment)
+        let evaluation = Evaluation(run)
+        let text = evaluation.text(in: "run")
+        #expect(evaluation.verdict == .valid && text.contains(/200, but rejected +met\n/))
+        #expect(text.contains(/all 13 traps for a bank +does not apply/) && text.contains("only with --crash"))
+        let page = ReportPage.html(run, evaluation)
+        #expect(page.contains(">payments</text>") && !page.contains(">cancellations</text>"))
+    }
+
+    @Test mutating func aBankThatGaveUpAtItsFirstPollIsStillABank() {
+        program.journal.removeLast()
+        meetTraps(of: .payment)
+        program.traps?.add(.authorisationPoll, status: 503, begin: 1, end: 1)
+        #expect(Evaluation(run).verdict == .inconclusive)
+    }
+
+    @Test mutating func aProgramThatMetNoTrapAndNoFaultIsInconclusive() {
+        meetTraps()
+        #expect(Evaluation(run).verdict == .inconclusive)
+        credit(2, at: 20)
+        book(2)
+        #expect(Evaluation(run).verdict == .valid)
+    }
+
+    @Test mutating func aFailedAnswerMustBeRepeatedBeforeLaterRequests() {
+        meetTraps(of: .answer)
+        request(at: 20, isAnswered: false)
+        let hit = TrapRecord.Hit(.failedAnswers, payment: program.payments.last?.id, time: 20.1)
+        program.traps?.hits.append(hit)
+        #expect(found == [:])
+        request(at: 22, isAnswered: true)
+        expect(.noResponse, "in the trap 'answers do not arrive'")
+        program.traps?.crashes = [20.5]
+        #expect(found == [:])
     }
 
     @Test func theFaultsWaitForTheProgram() {

@@ -37,6 +37,8 @@ struct GatewayCaller {
     var day: BusinessDay
     /// What its certificate names; `nil` = the participant.
     var role: CertificateHolder?
+    /// Whether the gateway sees its connection as closed.
+    var hasHungUp = false
 
     var certificate: CertificateHolder { role ?? .participant(ParticipantID(UInt32(participant))) }
 
@@ -61,7 +63,13 @@ struct GatewayCaller {
     func start(_ method: HTTPMethod, _ path: String, _ body: String = "", headers: HTTPHeaders = [:]) -> Pending {
         let request = HTTPRequest(method, path, headers: headers, body: body)
         let task = Task.detached {
-            let response = await gateway.respond(to: request, from: Authority(roles: [certificate]))
+            let caller = Authority(roles: [certificate])
+            let (response, fault) = await gateway.respondWithFaults(to: request, from: caller) { !hasHungUp }
+            if case .lost = fault { return Reply(status: 0, body: "lost") }
+            if case .late(_, let released) = fault {
+                released()
+                return Reply(status: 0, body: "late")
+            }
             let fields = Dictionary(response.headers.map { ($0.name.lowercased(), $0.value) }) { $1 }
             return Reply(status: Int(response.status.code), headers: fields, body: String(buffer: response.body))
         }

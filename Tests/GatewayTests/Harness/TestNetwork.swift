@@ -201,8 +201,10 @@ final class TestNetwork: Sendable {
     /// A caller with this participant's certificate.
     ///
     /// - Parameter number: the gateway. If it does not run, it starts with empty caches and an empty inbox.
-    func gateway(as participant: Int, number: Int = 1, hasTestAccounts: Bool = false) throws -> GatewayCaller {
-        let running = try gateways.withLock { $0[number] } ?? startGateway(hasTestAccounts: hasTestAccounts)
+    func gateway(as participant: Int, number: Int = 1, hasTestAccounts: Bool = false, faults: (any FaultSource)? = nil)
+        throws -> GatewayCaller
+    {
+        let running = try gateways.withLock { $0[number] } ?? startGateway(hasTestAccounts: hasTestAccounts, faults)
         gateways.withLock { $0[number] = running }
         return GatewayCaller(gateway: running.gateway, participant: participant, day: firstDay)
     }
@@ -215,14 +217,14 @@ final class TestNetwork: Sendable {
         try? blocking { await running.following.value }
     }
 
-    private func startGateway(hasTestAccounts: Bool) throws -> Running {
+    private func startGateway(hasTestAccounts: Bool, _ faults: (any FaultSource)?) throws -> Running {
         let client = try connect(as: Self.members)
         let members = Self.members.map { ($0, Member(client: client, standsIn: Self.standIns.contains($0))) }
         let gateway = try Gateway(
             members: Dictionary(uniqueKeysWithValues: members), reader: client, key: key,
             messages: MessageStore(location: store.location, share: 1 << 30),
             inbox: Inbox(path: "\(folder)/inbox-\(UUID()).sqlite", topology: ledger.topology),
-            hasTestAccounts: hasTestAccounts, clock: { self.now },
+            hasTestAccounts: hasTestAccounts, faults: faults, clock: { self.now },
             log: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
         return Running(gateway: gateway, client: client, following: Task.detached { await gateway.follow() })
     }

@@ -7,7 +7,7 @@ extension ReportPage {
         guard !run.faults.isEmpty else { return "<h2>Faults</h2>\n<p>This run had no faults.</p>\n" }
         let share = room / run.faults.count
         let rows: [Markup] = evaluation.rows.map { row -> Markup in
-            let numbers: [Markup] = row.cells.map { "<span>\($0)</span>" }
+            let numbers: [Markup] = (run.scenario.hasLoad ? row.cells : []).map { "<span>\($0)</span>" }
             let summary: Markup = """
                 <summary class='row\(row.isInjected ? "" : " doubt")'><span>\(row.number)</span>\
                 <span>\(row.text) <span class='soft'>\(row.fault.mechanism)</span></span>\(numbers)</summary>
@@ -15,13 +15,16 @@ extension ReportPage {
             let story = details(row, run, room: share - summary.size)
             return "<details id='\(id(of: row.fault))'>\(summary)\n<div class='more plot'>\n\(story)</div></details>\n"
         }
+        let heading: Markup = """
+            <div class='row head'><span></span><span>fault</span><span>stopped shards</span><span>median outage</span>\
+            <span>longest outage</span><span>recovery time</span><span>late payments</span></div>
+
+            """
         let overlap: Markup = evaluation.overlap.map { "<p class='soft'>\($0)</p>\n" } ?? ""
         return """
             <h2>Faults</h2>
             <p class='soft'>A click on a fault shows the seconds around it, and what the nodes logged.</p>
-            <div class='row head'><span></span><span>fault</span><span>stopped shards</span><span>median outage</span>\
-            <span>longest outage</span><span>recovery time</span><span>late payments</span></div>
-            \(rows)\(overlap)
+            \(run.scenario.hasLoad ? heading : "")\(rows)\(overlap)
             """
     }
 

@@ -28,7 +28,7 @@ extension ReportPage {
         let frame = Frame([run])
         let axis = axis(run, frame, hasRows: true)
         return Page.plot(
-            "Timeline", note: "Times count from the beginning of the load. The numbered grey bands are the faults.",
+            "Timeline", note: "Times count from the beginning of the run. The numbered grey bands are the faults.",
             [axis.names, axis.labels, requests(run, axis)] + charts(run, frame, axis)
                 + [service(run, axis), shards(run, axis), axis.labels])
     }
@@ -89,13 +89,15 @@ extension ReportPage {
         let states: [(look: Lane.Look, name: String)] = [
             (.quiet, "up"), (.busy, "catching up"), (.still, "paused"), (.lost, "down"),
         ]
-        let lanes = run.nodes.map { node -> Lane in
+        // Whoever tests a program needs only the nodes that a fault has stopped.
+        let stopped = Set(run.nodeSpans.filter { ["paused", "down"].contains($0.value) }.map(\.of))
+        let lanes = run.nodes.filter { run.scenario.hasLoad || stopped.contains($0.id) }.map { node -> Lane in
             let spans = run.nodeSpans.filter { $0.of == node.id }.map { span -> Lane.Span in
                 (span.begin, span.end, states.first { $0.name == span.value }?.look ?? .busy, "")
             }
             return Lane("node \(node.id) \(node.city)", spans)
         }
-        return Lane.chart("Nodes", lanes, legend: states, on: axis)
+        return lanes.isEmpty ? "" : Lane.chart("Nodes", lanes, legend: states, on: axis)
     }
 
     private static func service(_ run: RunRecord, _ axis: Axis) -> Markup {
@@ -103,7 +105,7 @@ extension ReportPage {
             Lane(name(ofShard: shard), service(of: shard, in: 0...length(of: run), run))
         }
         let legend: [(look: Lane.Look, name: String)] = [(.flow, "serves payments"), (.lost, "outage")]
-        return lanes.isEmpty ? "" : Lane.chart("Shards with outages", lanes, legend: legend, on: axis)
+        return lanes.isEmpty ? "" : Lane.chart("Outages", lanes, legend: legend, on: axis)
     }
 
     /// The outages of a shard within a time, and the times between them. Of very many, only the longest have room.

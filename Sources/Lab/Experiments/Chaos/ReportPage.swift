@@ -22,8 +22,8 @@ package enum ReportPage {
         return Page(title: title, body: "\(top)\(middle)\(bottom)").html
     }
 
-    /// How long the load ran, in seconds.
-    static func length(of run: RunRecord) -> Double { run.tenths.last?.end ?? 0 }
+    /// How long the load or the user's program ran, in seconds.
+    static func length(of run: RunRecord) -> Double { max(run.tenths.last?.end ?? 0, run.program?.ended ?? 0) }
 
     /// The `id` of a fault's row on the page.
     static func id(of fault: RunRecord.Fault) -> String { "fault-\(fault.number)" }

@@ -74,7 +74,7 @@ extension RunRecord {
             let end = fault.caughtUp ?? .infinity
             switch fault.kind {
             case .day: return Span(of: .https, value: "a closed business day", begin: fault.begin, end: end)
-            case .loseResponse, .delayResponse:
+            case .loseResponse, .delayResponse, .refuseRequest:
                 return Span(of: .https, value: "withheld responses", begin: fault.begin, end: end)
             case .gateway, .pauseGateway:
                 guard let end = returnOfAGateway(after: injected.filter { $0.begin <= fault.begin }), end > fault.begin

@@ -36,13 +36,16 @@ extension ProgramRun {
             isLastRound = hasEnded
             try await Task.sleep(for: .milliseconds(awaitsTraps ? 10 : 100))
             for note in files.notes(TrapNote.self, after: &offset) { try await take(note, from: files) }
-            if !isBank, awaitsTraps, traps.hits.contains(where: { $0.trap == .backlog }), hasBooked {
+            if !isBank, setsTraps, traps.hits.contains(where: { $0.trap == .backlog }), hasBooked {
                 isBank = true
                 // Only the journal shows that a bank is in the middle of a page. A bank that writes it later is killed
                 // when it polls again.
                 if traps.planned.contains(.crashInPage) { _ = try await perform(.crashInPage, with: nil) }
             }
-            let isOver = !awaitsTraps || hasEnded || areTrapsOver(isBank: isBank || ledger?.hasAnswered == true)
+            let missed = setsTraps ? missedTraps(isBank: isBank || ledger?.hasAnswered == true) : []
+            // This trap comes last, because a payer in the same program needs the change of the day for itself.
+            if missed == [.sameReference] { try? await repeatReference() }
+            let isOver = !awaitsTraps || hasEnded || areTrapsOver(missed: missed)
             while let late = latePayments.first, isOver && awaitsTraps || hasEnded || clock.now > late.due {
                 latePayments.removeFirst()
                 _ = try? await setup?.client.submit([late.record])
@@ -62,14 +65,32 @@ extension ProgramRun {
         }
     }
 
-    private func areTrapsOver(isBank: Bool) -> Bool {
+    private func missedTraps(isBank: Bool) -> [Trap] {
+        traps.planned.filter { traps.result(of: $0, isBank: isBank, approves: ledger?.hasApproved == true) == .missed }
+    }
+
+    private func areTrapsOver(missed: [Trap]) -> Bool {
         // A program shows its roles with its first requests.
         guard state == .trapped, clock.now > record.began + 2 else { return false }
         let lastHit = max(record.began, traps.hits.last?.time ?? 0)
-        return clock.now > min(record.began + trapTime, lastHit + Self.idleTime)
-            || !traps.planned.contains {
-                !$0.isFollowUp && traps.result(of: $0, isBank: isBank, approves: ledger?.hasApproved == true) == .missed
-            }
+        return missed.isEmpty || clock.now > min(record.began + trapTime, lastHit + Self.idleTime)
+    }
+
+    /// Pays a credit that differs from the first one only in its day.
+    private func repeatReference() async throws {
+        guard let setup, !hasEnded, let day = try await openNextDay(setup.client) else { return }
+        var twin = credit(1, of: 100, setup)
+        twin.id = TransactionID(debtor: setup.sender, instructing: setup.sender, day: day, sequence: 1)
+        if try await setup.client.pay(twin).outcome == .accepted {
+            add(.init(.sameReference, payment: "\(twin.id)", time: clock.now))
+        }
+    }
+
+    private func add(_ hit: TrapRecord.Hit) {
+        if !traps.hits.contains(where: { $0.trap == hit.trap }) {
+            settings.log("\(Int(hit.time)) s: trap: \(hit.trap.text)")
+        }
+        traps.hits.append(hit)
     }
 
     private func take(_ note: TrapNote, from files: TrapFiles) async throws {
@@ -79,8 +100,7 @@ extension ProgramRun {
                 request.kind, status: request.status, begin: clock.seconds(at: request.begin),
                 end: clock.seconds(at: request.end))
         case .hit(let trap, let payment, let time):
-            traps.hits.append(TrapRecord.Hit(trap, payment: payment, time: clock.seconds(at: time)))
-            settings.log("\(Int(clock.seconds(at: time))) s: trap: \(trap.text)")
+            add(TrapRecord.Hit(trap, payment: payment, time: clock.seconds(at: time)))
         case .task(let trap, let bytes, let number):
             let payment = bytes?.withUnsafeBytes { $0.loadUnaligned(as: Instruction.self) }
             // If a fault of the cluster is in the way, the gateway tries the trap again with the next request.
@@ -91,12 +111,14 @@ extension ProgramRun {
     /// Returns whether the trap is set.
     private func perform(_ trap: Trap, with payment: Instruction?) async throws -> Bool {
         guard let client = setup?.client, setsTraps, !hasEnded else { return false }
-        guard let payment else { return try await trap.isCrash ? restartProgram(for: trap) : openNextDay(client) }
+        guard let payment else {
+            return try await trap.isCrash ? restartProgram(for: trap) : openNextDay(client) != nil
+        }
         switch trap {
         case .lateRequest:
             latePayments.append((payment, clock.now + Self.lateTime))
             return true
-        case .rejection, .unknownThenRejected:
+        case .rejection, .lostRejection, .unknownThenRejected:
             // The operator suspends a party for a moment. That rejects a payment of any kind and any amount.
             let active = Self.bank(
                 record.participants.contains(payment.creditor) ? payment.creditor : payment.id.instructing)
@@ -104,7 +126,10 @@ extension ProgramRun {
             suspended.status = .suspended
             let isSuspended = (try? await change([.participant(suspended)])) != nil
             let isRejected = isSuspended ? await rejects(payment, client) : false
-            try await waitUntil(for: .seconds(Run.timeout)) { (try? await change([.participant(active)])) != nil }
+            // An interruption of the run must not leave the party suspended.
+            _ = try await Task {
+                try await waitUntil(for: .seconds(Run.timeout)) { (try? await change([.participant(active)])) != nil }
+            }.value
             return isRejected
         default: return await rejects(payment, client)
         }
@@ -124,15 +149,16 @@ extension ProgramRun {
         return crashes.contains(trap)
     }
 
-    private func openNextDay(_ client: SuanpanClient) async throws -> Bool {
+    /// `nil` = a shard has not opened it in time.
+    private func openNextDay(_ client: SuanpanClient) async throws -> BusinessDay? {
         let day = client.topology.calendar.day(at: Clocks.wall()).next
         try await change([.calendar(CalendarOverrides(openedThrough: day))])
         for shard in client.clearingShards {
             guard try await waitUntil(for: .seconds(10), { try await client.testDay(of: shard) >= day }) else {
-                return false
+                return nil
             }
         }
         setup?.environment.variables["SUANPAN_DAY"] = day.compactText
-        return true
+        return day
     }
 }

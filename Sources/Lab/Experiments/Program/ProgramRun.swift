@@ -76,7 +76,9 @@ actor ProgramRun {
         program = try UserProgram(settings.command)
         record = ProgramRecord(command: settings.command, participants: [])
         // The next day would stay open in a cluster that others use too.
-        let planned = Trap.allCases.filter { $0.isCrash ? traps?.crashes == true : $0 != .newDay || testbed.isOwn }
+        let planned = Trap.allCases.filter {
+            $0.isCrash ? traps?.crashes == true : ![.newDay, .sameReference].contains($0) || testbed.isOwn
+        }
         self.traps = TrapRecord(planned: traps == nil ? [] : planned)
         trapTime = traps?.seconds ?? 0
         awaitsTraps = traps != nil
@@ -135,7 +137,7 @@ actor ProgramRun {
         while let environment = setup?.environment {
             // Standard output belongs to the verdicts, which may be JSON.
             let exit = try await program.run(in: environment, output: STDERR_FILENO)
-            guard let trap = crash.take(), exit.code == 128 + SIGKILL else {
+            guard let trap = crash.take(), exit.isKill else {
                 record.exitCode = exit.code
                 record.wasKilled = exit.wasLate
                 record.ended = clock.now

@@ -55,18 +55,22 @@ package struct TrapRecord: Codable, Sendable {
     ///   - isBank: whether the program has booked or answered anything for its own participant.
     ///   - approves: whether it has approved a credit.
     func result(of trap: Trap, isBank: Bool, approves: Bool) -> Result {
-        guard trap.isForPayer || isBank else { return .notApplicable(because: "it books no credits") }
+        guard trap.isForPayer || isBank || hasSeen(.authorisationPoll) else {
+            return .notApplicable(because: "it books no credits")
+        }
         if hits.count(where: { $0.trap == trap }) >= trap.hits { return .met }
-        if trap.isForPayer, !hasSeen(.payment) { return .notApplicable(because: "it pays through no gateway") }
+        if trap.isForPayer, !hasSeen(.payment) { return .notApplicable(because: "it sends no HTTPS payment") }
         if !trap.isForPayer, !hasSeen(trap.request) { return .notApplicable(because: "it sends no such request") }
         guard planned.contains(trap) else {
             return .notApplicable(because: trap.isCrash ? "only with --crash" : "only without --dir")
         }
         return switch trap {
-        case .earlyLookUp: .notApplicable(because: "it did not look up")
-        case .lateCancellation: .notApplicable(because: "it did not cancel")
-        case .tooManyRequests where hasSeen(.eventPoll) && hits.contains { $0.trap == .lostResponse }:
-            .notApplicable(because: "it read events instead")
+        case .earlyLookUp: .notApplicable(because: "no such look-up came")
+        case .lateCancellation: .notApplicable(because: "no such cancellation came")
+        // A payer may learn an outcome from its events, or from an ISO 20022 status request.
+        case .tooManyRequests
+        where (hasSeen(.eventPoll) || hasSeen(.lookUp)) && hits.contains { $0.trap == .lostResponse }:
+            .notApplicable(because: "no retry came")
         case .failedApproval where !approves: .notApplicable(because: "it approves nothing")
         default: .missed
         }

@@ -4,8 +4,8 @@ import SuanpanCommandSupport
 import SuanpanFiles
 import SuanpanText
 
-/// How a chaos run and a gateway work together on the traps for a user's program. A restart of the gateway loses none
-/// of this.
+/// How a chaos run and a gateway work together on the traps for a user's program. After a restart, the gateway learns
+/// from its notes which traps are left.
 ///
 /// ```
 /// gateway/faults/5001/plan     the run's `TrapPlan` for the requests of participant 5001

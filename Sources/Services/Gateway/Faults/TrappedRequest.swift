@@ -1,4 +1,5 @@
 import SuanpanClearingModel
+import SuanpanClient
 import SuanpanFaults
 import SuanpanGatewayModel
 import SuanpanHTTP
@@ -7,8 +8,10 @@ import SuanpanHTTP
 final class TrappedRequest: @unchecked Sendable {
     /// What a program gets in place of the usual response.
     enum Effect: Equatable {
-        /// One item has 202, or a problem with this HTTP status.
-        case unknown, problem(Int)
+        /// One item has 202. `pending` is for a payment that a bank must authorise, and is `unknown` for any other.
+        case unknown, pending
+        /// One item has a problem with this HTTP status.
+        case problem(Int)
         /// The whole request gets this HTTP status, and has no effect.
         case refusal(Int)
         /// The connection closes, or the response is late.
@@ -16,7 +19,7 @@ final class TrappedRequest: @unchecked Sendable {
 
         var hitsAllItems: Bool {
             switch self {
-            case .unknown, .problem: false
+            case .unknown, .pending, .problem: false
             case .refusal, .lost, .late: true
             }
         }
@@ -24,7 +27,8 @@ final class TrappedRequest: @unchecked Sendable {
         /// The result of the item that it hits; `nil` = the usual one.
         func result(unknown: PaymentView) -> PaymentResult? {
             switch self {
-            case .unknown, .lost: .success(unknown)
+            case .pending where unknown.record.needsAuthorisation: .success(unknown.reserved)
+            case .unknown, .pending, .lost: .success(unknown)
             case .problem(let status), .refusal(let status): .failure(Problem(HTTPError.injected(status)))
             case .late: nil
             }
@@ -60,4 +64,14 @@ final class TrappedRequest: @unchecked Sendable {
 
     /// At most one effect hits the whole request.
     var effectOnAll: (key: TransactionID, value: Effect)? { effects.first { $0.value.hitsAllItems } }
+}
+
+extension PaymentView {
+    fileprivate var reserved: PaymentView {
+        var view = self
+        view.decision = Decision(
+            outcome: .reserved, status: .decided, slot: 0, window: .zero, index: .zero, shard: .directory,
+            ledgerTime: Clocks.wall())
+        return view
+    }
 }

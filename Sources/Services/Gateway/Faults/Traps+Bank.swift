@@ -68,9 +68,13 @@ extension Traps {
     private func setTrap(for answer: Instruction, to asked: PaymentView, in request: TrappedRequest) async {
         // Only the run's own payments have no message.
         guard let trap = next(for: .answer), !request.hasSetTrap, request.isConnected(), asked.message == nil,
-            let reserved = asked.decision?.ledgerTime,
-            request.gateway.context.clock().milliseconds < reserved.milliseconds + Self.freshMilliseconds
+            let reserved = asked.decision?.ledgerTime
         else { return }
+        if request.gateway.context.clock().milliseconds > reserved.milliseconds + Self.freshMilliseconds {
+            // A bank that is always so slow gets its traps all the same.
+            slowAnswers += 1
+            guard slowAnswers > 75 else { return }
+        }
         request.hasSetTrap = trap != .failedApproval || answer.act == .accept
         switch trap {
         case .failedAnswers: request.effects[answer.id] = [.problem(503), .lost, .unknown][hits[trap, default: 0]]

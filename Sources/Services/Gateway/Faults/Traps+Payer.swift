@@ -18,35 +18,37 @@ struct TrappedOrder {
         var end: ContinuousClock.Instant?
     }
 
+    let submission: Submission
     let fate: Fate
     /// After the last one, the requests are served as usual.
     var steps: [Step]
 
-    /// - Parameters:
-    ///   - earlierHits: of this trap.
-    ///   - hasItems: whether the request may have many items. Then an error comes for the item, and for the whole.
-    init(_ trap: Trap, earlierHits: Int, hasItems: Bool) {
+    /// - Parameter earlierHits: of this trap.
+    init(_ submission: Submission, in trap: Trap, earlierHits: Int, request: HTTPRequest) {
+        self.submission = submission
+        // A CSV file that comes again shows the outcome of each paid row, unless the whole request fails.
+        let error = request.path == "/v1/batches" ? Traps.Effect.refusal : Traps.Effect.problem
         let effects: [Traps.Effect]
-        (fate, effects) =
+        let repeated: Traps.Effect?
+        (fate, effects, repeated) =
             switch trap {
-            case .rejection: (.rejected, [])
-            case .unknownThenRejected: (.rejected, [.unknown])
-            case .unknownThenAccepted: (.paid, [.unknown, .unknown])
-            case .lostRequest: (.lost, [.lost, .problem(503), .problem(429)])
-            case .lateRequest: (.late, [earlierHits == 0 ? .lost : .unknown])
-            case .unavailable: (.paid, [.problem(503), .refusal(503)])
-            case .lateResponse: (.paid, [.late])
-            default: (.paid, [.lost])
+            case .rejection: (.rejected, [], nil)
+            case .lostRejection: (.rejected, [.lost], nil)
+            case .unknownThenRejected: (.rejected, [.pending, .pending], nil)
+            case .unknownThenAccepted: (.paid, [.unknown, .pending], .pending)
+            case .lostRequest: (.lost, [.lost, .problem(503), .problem(429)], nil)
+            case .lateRequest: earlierHits == 0 ? (.late, [.lost], .lost) : (.late, [.unknown], nil)
+            case .unavailable: (.paid, [.problem(503), .refusal(503)], error(503))
+            case .lateResponse: (.paid, [.late], nil)
+            default: (.paid, [.lost], nil)
             }
         steps = effects.map { Step(effect: $0) }
-        if trap == .lostResponse {
-            // A request that gets 429 has no effect, so only the retry of a paid order can get it.
-            steps.append(Step(effect: .problem(429), followUp: .tooManyRequests))
-            if hasItems { steps.append(Step(effect: .refusal(429))) }
-        } else if trap == .unavailable {
-            // This catches a payer that gives up after some tries. The end keeps a long backoff out of the run's time.
-            steps += repeatElement(Step(effect: .problem(503), end: .now + .seconds(10)), count: 10)
-        }
+        // This catches a payer that gives up after some tries. The end keeps a long backoff out of the run's time.
+        if let repeated { steps += repeatElement(Step(effect: repeated, end: .now + .seconds(6)), count: 10) }
+        guard trap == .lostResponse else { return }
+        // A request that gets 429 has no effect, so only the retry of a paid order can get it.
+        steps.append(Step(effect: error(429), followUp: .tooManyRequests))
+        if request.head.method == .POST { steps.append(Step(effect: .refusal(429))) }
     }
 
     var nextStep: Step? { steps.first.flatMap { $0.end.map { $0 < .now } == true ? nil : $0 } }
@@ -103,7 +105,7 @@ extension Traps {
         // A payer may look only at the first or the last result.
         let submission = new[new.count / 2]
         let id = submission.record.id
-        let order = TrappedOrder(trap, earlierHits: hits[trap, default: 0], hasItems: request.http.head.method == .POST)
+        let order = TrappedOrder(submission, in: trap, earlierHits: hits[trap, default: 0], request: request.http)
         guard await bring(submission, to: order.fate, for: trap, wait: wait, in: request), request.isConnected() else {
             return
         }
@@ -143,10 +145,16 @@ extension Traps {
                 .init(effect: .unknown, followUp: .lateCancellation), .init(effect: .problem(503)),
             ]
         }
-        // A look-up of a decided payment has its outcome, or fails.
-        if request.kind == .lookUp { orders[id]?.steps.removeAll { $0.effect == .unknown } }
-        takeSteps(of: [id], in: request)
-        switch request.effects[id]?.result(unknown: PaymentView(.queryOrVoid(id), nil, message: nil, id: name)) {
+        var unknown = PaymentView(.queryOrVoid(id), nil, message: nil, id: name)
+        if request.kind == .lookUp {
+            // A look-up is never `unknown`.
+            unknown = PaymentView(order.submission, nil)
+            orders[id]?.steps.removeAll {
+                $0.effect == .unknown || $0.effect == .pending && !unknown.record.needsAuthorisation
+            }
+        }
+        if order.fate != .late { takeSteps(of: [id], in: request) }
+        switch request.effects[id]?.result(unknown: unknown) {
         case .success(let view): return (HTTPResponse(view), nil)
         case .failure(let problem): return (HTTPResponse(problem), nil)
         case nil:

@@ -14,7 +14,7 @@ package protocol TrapOwner: Sendable {
 
 /// Sets the traps for one user's program, by the count of its requests (docs/internals/decisions/0059-traps.md).
 ///
-/// A trap withholds, delays or repeats what is true. It never reports an outcome that the ledger does not have.
+/// A trap withholds, delays or repeats what is true. It never reports a final outcome that the ledger does not have.
 package actor Traps {
     typealias Effect = TrappedRequest.Effect
 
@@ -28,6 +28,8 @@ package actor Traps {
     /// The orders and answers that are not new any more.
     var seenOrders: Set<TransactionID> = []
     var seenAnswers: Set<TransactionID> = []
+    /// How many answers have come too late for a trap.
+    var slowAnswers = 0
     var orders: [TransactionID: TrappedOrder] = [:]
     /// The first and the newest credit that the program has got.
     var credits: (first: Event, last: Event)?
@@ -105,6 +107,8 @@ package actor Traps {
                 failPoll(request, as: .failedAuthorisationPolls)
                 return (HTTPResponse(Problem.noReply), nil)
             }
+        // A status request or a preview keeps this kind, because it submits nothing.
+        case ISO20022Requests.route, "POST /v1/batches": request.kind = .lookUp
         default: break
         }
         return await serve()
