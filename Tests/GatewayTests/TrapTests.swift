@@ -86,8 +86,8 @@ struct TrapTests {
             return try pay(payer, "\(number)")
         }
         let expected = [
-            "lost 429 accepted", "lost accepted", "rejected", "lost rejected", "202 202 rejected",
-            "(202 ){2,12}accepted", "lost 503 429 accepted", "(lost ){1,11}accepted", "202 accepted",
+            "lost 429 accepted", "lost accepted", "(202 ){2,12}accepted", "rejected", "lost rejected",
+            "202 202 rejected", "lost 503 429 accepted", "(lost ){1,11}accepted", "202 accepted",
             "(503 ){2,12}accepted", "late accepted", "accepted",
         ]
         for (tries, pattern) in zip(seen, expected) { #expect(try tries.wholeMatch(of: Regex(pattern)) != nil) }

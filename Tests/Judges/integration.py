@@ -19,6 +19,14 @@ import time
 os.chdir(pathlib.Path(__file__).resolve().parents[2])
 RUNS = pathlib.Path(".build/integration")
 SUANPAN = os.environ.get("SUANPAN_BINARY", ".build/release/suanpan")
+TRAPS_ONLY = """version: 1
+name: traps-only
+cluster: {nodes: 1, shards: 1, replicas: 1}
+load: {rate: 0}
+subscribers: none
+windows: never
+traps: {for: 75s}
+"""
 
 
 @dataclasses.dataclass
@@ -190,14 +198,14 @@ def command(case, python):
     return [python, copy]
 
 
-def check(case, program, number):
+def check(scenario, case, program, number):
     """Returns whether one run has ended as expected."""
     out = RUNS / f"{case.name}-{number}"
     shutil.rmtree(out, ignore_errors=True)
     start = time.monotonic()
     options = ["--out", out, "--json"] + ["--crash"] * case.crash
     run = subprocess.run(
-        [SUANPAN, "chaos", "run", "integration", *options, "--", *program], capture_output=True, text=True)
+        [SUANPAN, "chaos", "run", scenario, *options, "--", *program], capture_output=True, text=True)
     shutil.rmtree(out / "cluster", ignore_errors=True)
     pathlib.Path(f"{out}.log").write_text(run.stderr + run.stdout)
     result = json.loads(run.stdout or "{}")
@@ -215,7 +223,8 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("names", nargs="*", help="the cases to run (default: all)")
     parser.add_argument("--runs", type=int, default=1, help="how often each case runs")
-    parser.add_argument("--jobs", type=int, default=4, help="runs at a time; a run mostly waits")
+    parser.add_argument("--jobs", type=int, default=4, help="runs at a time; each takes half a core")
+    parser.add_argument("--traps-only", action="store_true", help="one node and no faults: no bug is caught by luck")
     options = parser.parse_args()
     if unknown := set(options.names) - {case.name for case in CASES}:
         parser.error(f"there is no case {', '.join(sorted(unknown))}")
@@ -224,10 +233,17 @@ def main():
             subprocess.run(["scripts/swift.sh", "build", "--product", product], check=True)
     python = subprocess.check_output(["scripts/python.sh"], text=True).strip() + "/python"
     RUNS.mkdir(parents=True, exist_ok=True)
-    programs = [(case, command(case, python)) for case in CASES if case.name in options.names or not options.names]
+    scenario = "integration"
+    if options.traps_only:
+        scenario = RUNS / "traps-only.yaml"
+        scenario.write_text(TRAPS_ONLY)
+    cases = [case for case in CASES if case.name in options.names or not options.names]
+    # No trap applies to a user of the library.
+    cases = [case for case in cases if case.example.endswith(".py") or not options.traps_only]
+    programs = [(case, command(case, python)) for case in cases]
     runs = [(*program, number + 1) for number in range(options.runs) for program in programs]
     with concurrent.futures.ThreadPoolExecutor(options.jobs) as pool:
-        wrong = list(pool.map(lambda run: check(*run), runs)).count(False)
+        wrong = list(pool.map(lambda run: check(scenario, *run), runs)).count(False)
     print(f"{len(runs) - wrong} of {len(runs)} runs have ended as expected.")
     sys.exit(1 if wrong else 0)
 

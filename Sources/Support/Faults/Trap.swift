@@ -3,8 +3,8 @@
 /// A chaos run sets the traps of each kind of request in this order. The raw value is the name in JSON.
 package enum Trap: String, CaseIterable, Codable, Sendable {
     // For a payer.
-    case crashInPayment, lostResponse, tooManyRequests, newDay, rejection, lostRejection, unknownThenRejected
-    case unknownThenAccepted, lostRequest, lateRequest, earlyLookUp, unavailable, lateCancellation, lateResponse
+    case crashInPayment, lostResponse, tooManyRequests, newDay, unknownThenAccepted, rejection, lostRejection
+    case unknownThenRejected, lostRequest, lateRequest, earlyLookUp, unavailable, lateCancellation, lateResponse
     // For a bank.
     case backlog, crashInPage, repeatInPage, repeatInNextPage, failedEventPolls, crashAfterPage, lateRepeat, emptyPage
     case failedAuthorisationPolls, failedAnswers, vanishedRequest, failedApproval, sameReference

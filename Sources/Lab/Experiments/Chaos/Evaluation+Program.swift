@@ -61,6 +61,8 @@ extension Evaluation {
                 let verdict = traps.contains { $0.result == .met } ? Verdict.valid : .inconclusive
                 let text = "the program's work ended before fault \(missed.joined(separator: ", ")). \(advice)"
                 gaps.append(Finding(verdict, text))
+            } else if run.scenario.steps.isEmpty, !traps.isEmpty, !traps.contains(where: { $0.result == .met }) {
+                gaps.append(Finding(.inconclusive, "the program met no trap, and the scenario has no faults"))
             }
             return gaps
         }

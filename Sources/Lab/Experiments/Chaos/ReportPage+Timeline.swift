@@ -69,15 +69,15 @@ extension ReportPage {
     private static func requests(_ run: RunRecord, _ axis: Axis) -> Markup {
         guard let record = run.program?.traps, !record.requests.isEmpty else { return "" }
         let legend: [(look: Lane.Look, name: String)] = [
-            (.c0, "200"), (.c1, "202"), (.c2, "429 or 503"), (.c3, "another status"), (.lost, "no response"),
+            (.c0, "200"), (.c1, "202"), (.c3, "429 or 503"), (.c2, "another status"), (.lost, "no response"),
         ]
-        let looks: [UInt?: Lane.Look] = [200: .c0, 202: .c1, 429: .c2, 503: .c2, nil: .lost]
+        let looks: [UInt?: Lane.Look] = [200: .c0, 202: .c1, 429: .c3, 503: .c3, nil: .lost]
         let names: KeyValuePairs<ProgramRequest.Kind, String> = [
             .payment: "payments", .lookUp: "look-ups", .cancellation: "cancellations", .eventPoll: "event polls",
             .authorisationPoll: "request polls", .answer: "answers", .other: "other requests",
         ]
         var lanes = names.map { kind, name -> (name: String, spans: [Lane.Span]) in
-            (name, record.requests.filter { $0.kind == kind }.map { ($0.begin, $0.end, looks[$0.status] ?? .c3, "") })
+            (name, record.requests.filter { $0.kind == kind }.map { ($0.begin, $0.end, looks[$0.status] ?? .c2, "") })
         }
         lanes.append(("traps", record.hits.map { ($0.time, $0.time, .busy, "") }))
         lanes.append(("crashes", record.crashes.map { ($0, $0, .busy, "") }))

@@ -11,8 +11,8 @@ extension ProgramRun {
     static let backlog: UInt64 = 1_010
     /// How many seconds a late request is on its way at most.
     private static let lateTime = 20.0
-    /// After so many seconds without a hit, the faults wait no longer. A late response takes less.
-    private static let idleTime = 40.0
+    /// After so many seconds without a hit, the faults wait no longer. A payer must outlast a late response.
+    private var idleTime: Double { traps.hasSeen(.payment) ? 40 : 20 }
 
     func tellGateway(_ traps: [Trap]) throws {
         let plan = TrapPlan(participant: record.participants[0], traps: traps)
@@ -34,7 +34,8 @@ extension ProgramRun {
         var isLastRound = false
         while !isLastRound {
             isLastRound = hasEnded
-            try await Task.sleep(for: .milliseconds(awaitsTraps ? 10 : 100))
+            let awaitsBooking = awaitsTraps && !isBank && traps.planned.contains(.crashInPage)
+            try await Task.sleep(for: .milliseconds(awaitsBooking ? 5 : 50))
             for note in files.notes(TrapNote.self, after: &offset) { try await take(note, from: files) }
             if !isBank, setsTraps, traps.hits.contains(where: { $0.trap == .backlog }), hasBooked {
                 isBank = true
@@ -72,8 +73,13 @@ extension ProgramRun {
     private func areTrapsOver(missed: [Trap]) -> Bool {
         // A program shows its roles with its first requests.
         guard state == .trapped, clock.now > record.began + 2 else { return false }
+        // A fault before its time-out would excuse an answer that the bank has not sent again.
+        if traps.hits.contains(where: { $0.trap == .failedAnswers && clock.now < $0.time + ProgramRecord.responseTime })
+        {
+            return false
+        }
         let lastHit = max(record.began, traps.hits.last?.time ?? 0)
-        return missed.isEmpty || clock.now > min(record.began + trapTime, lastHit + Self.idleTime)
+        return missed.isEmpty || clock.now > min(record.began + trapTime, lastHit + idleTime)
     }
 
     /// Pays a credit that differs from the first one only in its day.

@@ -241,7 +241,7 @@ actor ProgramRun {
 
     /// Waits until the program has done something, or has ended, or the time is over.
     private func awaitProgram(for seconds: Double, _ isDone: () -> Bool) async throws {
-        try await waitUntil(every: .milliseconds(250), for: .seconds(seconds)) { hasEnded || isDone() }
+        try await waitUntil(every: .seconds(1), for: .seconds(seconds)) { hasEnded || isDone() }
     }
 
     /// Waits until the subscription has brought all that is decided now. Returns whether it has.

@@ -110,9 +110,11 @@ final class Run {
 
     func measure() async throws -> RunRecord {
         // Without faults, nothing is urgent, and the CPU time of this process counts as the load's.
-        let isQuiet = scenario.steps.isEmpty
+        // Without a load, no time is measured, and the user's program needs the CPU.
+        let pause: (sample: Int, tick: Int) =
+            scenario.steps.isEmpty ? (1_000, 20) : scenario.hasLoad ? (100, 4) : (300, 50)
         let sampling = Task { [sampler, testbed, clock] in
-            await sampler.run(every: .milliseconds(isQuiet ? 1_000 : 100), testbed, clock)
+            await sampler.run(every: .milliseconds(pause.sample), testbed, clock)
         }
         defer { sampling.cancel() }
         // If the backup fails, the restore says what the backup lacks.
@@ -123,7 +125,7 @@ final class Run {
         do {
             parties.feeds.begin()
             try await meter.begin()
-            try await waitUntil(every: .milliseconds(isQuiet ? 20 : 4), for: .seconds(Scenario.Load.endless), tick)
+            try await waitUntil(every: .milliseconds(pause.tick), for: .seconds(Scenario.Load.endless), tick)
             record.interrupted = Task.isShuttingDownGracefully
             return try await finish()
         } catch {
