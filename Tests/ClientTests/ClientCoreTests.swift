@@ -147,14 +147,10 @@ struct ClientCoreTests {
             world.submit(sequence)
             world.step()
         }
-        var arrivals: [UInt64] = []
-        world.cluster.outcome = {
-            arrivals.append($0.id.sequence)
-            return .accepted
-        }
         world.kill(leader)
         world.lead(1, follower)
         world.step(200)
+        let arrivals = world.cluster.decided.sorted { $0.value.index < $1.value.index }.map(\.key.sequence)
         // The first request has gone out as a probe, before the other connections were lost.
         #expect(arrivals.count == 40 && Array(arrivals.dropFirst()) == arrivals.dropFirst().sorted())
     }

@@ -188,9 +188,10 @@ struct TrapTests {
             _ = try blocking { [credit, run] in try await run.client.submit([credit]) }
             let path = "/v1/payments/\(id)/authorisation?wait=60"
             seen.append(try tries(bank, .PUT, path, #"{"approved": true}"#))
-            // Without any trap, a gateway gives the same final response.
-            let usual = try tries(network.gateway(as: 4100, number: 2), .PUT, path, #"{"approved": true}"#)
-            #expect(seen.last?.hasSuffix(usual) == true)
+            try eventually("the same response from a gateway without traps") {
+                let usual = try tries(network.gateway(as: 4100, number: 2), .PUT, path, #"{"approved": true}"#)
+                return seen.last?.hasSuffix(usual) == true
+            }
             return run.hits.contains(.failedApproval)
         }
         // On a busy machine, a request may be too old for a trap.

@@ -125,7 +125,7 @@ extension ClientCore {
         }
         // The new leader compares each retry with its original in the log. In the order of their first tries, it reads
         // each entry once, and not once for each lost connection. And no payment is the last in each of many failovers.
-        for lane in changed { lanes[lane].sortByAge(&slab.entries) }
+        for lane in changed.sorted() { lanes[lane].sortByAge(&slab.entries) }
     }
 
     mutating func takeBack(_ slot: Int32, _ out: inout ClientOutput) {

@@ -8,8 +8,25 @@ struct BuiltInScenarioTests {
     @Test func theFilesAreInTheProgram() {
         let scenarios = Scenario.builtIn
         #expect(scenarios.map(\.name).contains("leader-killed-under-load"))
-        // An upgrade needs a second program.
-        #expect(Set(scenarios.flatMap(\.steps).map(\.fault.kind) + [.upgrade]) == Set(Fault.Kind.allCases))
+        // An upgrade needs a second program. In place of the faults inside a gateway, `integration` has traps.
+        let kinds = Fault.Kind.allCases.filter { $0 != .upgrade && !$0.isInsideGateway }
+        #expect(Set(scenarios.flatMap(\.steps).map(\.fault.kind)) == Set(kinds))
+    }
+
+    @Test func trapsAndFaultsInsideAGatewayAreReadBack() throws {
+        let text = """
+            version: 1
+            name: own
+            traps: {for: 9s, crash: true}
+            faults:
+              - {at: 0s, loseResponse: 2, for: 8s}
+              - {at: 0s, delayResponse: {count: 1, delay: 31s}, for: 8s}
+              - {at: 0s, refuseRequest: {count: 3, status: 429}, for: 8s}
+              - {at: 0s, repeatEvents: all, for: 8s}
+            """
+        let scenario = try ScenarioFile.read(text, file: "own.yaml")
+        #expect(scenario.traps?.seconds == 9 && scenario.traps?.crashes == true)
+        #expect(try ScenarioFile.read(scenario.yaml, file: "own.yaml") == scenario)
     }
 
     @Test func chaosTakesTheMainPathAndTheBenchmarkOnlyWhatItNames() {

@@ -265,9 +265,13 @@ struct ProgramVerdictTests {
     @Test mutating func aProgramThatMetNoTrapAndNoFaultIsInconclusive() {
         meetTraps()
         #expect(Evaluation(run).verdict == .inconclusive)
+        var withFault = run
+        withFault.scenario.steps = [.init(1, .at(5), .day, seconds: 2)]
+        #expect(Evaluation(withFault).program == .inconclusive)
         credit(2, at: 20)
         book(2)
-        #expect(Evaluation(run).verdict == .valid)
+        withFault.program = program
+        #expect(Evaluation(withFault).program == .valid)
     }
 
     @Test mutating func aFailedAnswerMustBeRepeatedBeforeLaterRequests() {
