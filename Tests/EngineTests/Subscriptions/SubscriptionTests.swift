@@ -99,6 +99,21 @@ struct SubscriptionTests {
         #expect(listener.lines.map(\.decision) == paid.map(\.1))
     }
 
+    @Test("is sent to another replica if a follower's disk does not read its backlog")
+    func stalledDisk() throws {
+        let scenario = try Scenario(shards: 1)
+        let cluster = scenario.cluster
+        _ = try scenario.pay(1...20)
+        cluster.run(milliseconds: 200)
+        let follower = try #require(cluster.machines.first { $0.node != cluster.leader(of: shard) })
+        follower.holdsDisk = true
+        let listener = Listener(scenario, [.participant(scenario.participants[0])], from: .zero, at: follower.node)
+        cluster.run(milliseconds: 900)
+        #expect(listener.lines.isEmpty && listener.refusal == nil)
+        cluster.run(milliseconds: 300)
+        #expect(listener.refusal?.code == .unavailable)
+    }
+
     @Test("hears everything once when a node needs many ticks for the past, and payments go on meanwhile")
     func slowly() throws {
         let scenario = try Scenario(shards: 1) { $0.feedRecords = 3 }

@@ -99,6 +99,7 @@ extension Subscriptions {
         // After a snapshot, the log has its new start in a moment.
         guard replicas.isLogBegun(of: shard.group) else { return fallBehind(feed) }
         reading = shard
+        readAt = now
         shard.feeds.beginRead()
         let read = PastRead(
             wanted: feed.next, applied: shard.group.applied, end: shard.ledger.nextOrdinal,
@@ -212,6 +213,7 @@ extension Subscriptions {
     private func readOutcomes(for waiting: PastEntries) {
         past = waiting
         past?.isReadingOutcomes = true
+        readAt = now
         let shard = waiting.shard
         let rest = waiting.rest
         shard.idRuns.readOutcomes(rest) { [unowned self] outcomes in

@@ -43,6 +43,8 @@ final class Subscriptions: NodePart {
     let links: Links
     let replicas: Replicas
     let queries: Queries
+    /// When the last read for a backlog has begun.
+    var readAt = MonotonicTime(0)
 
     init(_ context: NodeContext, _ links: Links, _ replicas: Replicas, _ queries: Queries) {
         self.context = context
@@ -181,6 +183,14 @@ final class Subscriptions: NodePart {
         for shard in replicas.groups.clearing where !shard.feeds.isEmpty && !hearsCommits(shard) {
             for feed in shard.feeds.all {
                 leave(feed, "this replica does not keep up with a leader: try another one")
+            }
+        }
+        // A follower with a stalled disk still applies entries, and its heartbeats would keep a bank waiting here. A
+        // leader keeps its feeds, so that one replica serves them even if all disks are slow.
+        guard reading != nil || past?.isReadingOutcomes == true, now - readAt > .seconds(1) else { return }
+        for shard in replicas.groups.clearing where !shard.group.isLeader {
+            for feed in shard.feeds.all where feed.state == .behind || feed.state == .reading {
+                leave(feed, "this replica's disk does not respond: try another one")
             }
         }
     }
