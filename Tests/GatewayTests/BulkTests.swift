@@ -77,8 +77,15 @@ struct BulkTests {
             ["yes", "no", "wrong", "cancelled"].map { (payer.id($0), request) } + [(payer.id("21"), foreign)]
         #expect(try payer.post("/v1/payments?wait=0", Bulk.payments(payments)).status == 202)
         #expect(try bank.put("/v1/payments/\(bank.id("own"))?wait=0", foreign).status == 202)
+        // A response to a cancelled request gets `voided` while the gateway still lists the request, and later 404.
+        func awaitRequests(_ count: Int) throws {
+            try eventually("\(count) open requests") {
+                try (bank.get("/v1/authorisations").json["requests"] as? [Any])?.count == count
+            }
+        }
+        try awaitRequests(4)
         #expect(try payer.put("/v1/payments/\(payer.id("cancelled"))/cancellation").result == "voided")
-        let late = try bank.put("/v1/payments/\(payer.id("cancelled"))/authorisation", yes)
+        try awaitRequests(3)
         let cases: [(item: Bulk.Item, summary: String)] = [
             ((payer.id("yes"), yes), "200 accepted"),
             ((payer.id("21"), yes), "404 notFound"),
@@ -86,7 +93,7 @@ struct BulkTests {
             ((payer.id("wrong"), #"{"approved": "perhaps"}"#), "422 invalid"),
             ((payer.id("no"), #"{"approved": false, "reason": "accountBlocked"}"#), "200 accountBlocked"),
             ((payer.id("never"), yes), "404 notFound"),
-            ((payer.id("cancelled"), yes), late.summary),
+            ((payer.id("cancelled"), yes), "404 notFound"),
             ((payer.id("yes"), yes), "200 accepted"),
         ]
         let reply = try bank.post("/v1/authorisations", Bulk.responses(cases.map(\.item)))

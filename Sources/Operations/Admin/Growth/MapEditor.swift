@@ -174,7 +174,7 @@ package struct MapEditor: Sendable {
     }
 
     /// - Throws: `Failure.timeout` if the outcome is unknown.
-    private func send(_ plan: GrowthPlan) async throws {
+    private func send(_ plan: GrowthPlan, attempts: Int = 5) async throws {
         let reply: MapEditReply
         let after: Census?
         do {
@@ -190,7 +190,12 @@ package struct MapEditor: Sendable {
         }
         switch reply.result {
         case .done: break
-        case .refused: throw Self.refusal(reply.message)
+        case .refused:
+            // The directory checks what the plan has checked, so the cluster has changed since. Usually a shard was
+            // between two leaders. Planning again waits for that, and throws if the reason lasts.
+            guard attempts > 1, plan.added.isEmpty else { throw Self.refusal(reply.message) }
+            _ = try await self.plan(plan.change)
+            try await send(plan, attempts: attempts - 1)
         // After a failover, the client sends the edit again, and it conflicts with its own first try.
         case .conflict: guard let after, plan.edit.isContained(in: after) else { throw Self.conflict }
         }
