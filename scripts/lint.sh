@@ -24,7 +24,7 @@ if command -v helm >/dev/null; then
     helm lint --quiet --strict cluster/helm --set 'zones={a,b,c}'
     helm lint --quiet --strict cluster/helm --set 'zones={a,b,c}' \
         --set demo.enabled=true,networkPolicy.enabled=true,monitoring.serviceMonitor=true,backup.enabled=true \
-        --set export.enabled=true
+        --set export.enabled=true,settlement.enabled=true
 else
     echo "skipped: the chart's lint needs helm or micromamba"
 fi

@@ -9,7 +9,7 @@ cd "$(dirname "$0")/.."
 
 slices=(
     base nodes payments examples timed simulation sanitizers chaos integration gateway fuzz conformance oversight
-    monitoring site upgrade library release
+    monitoring site upgrade library machines release
 )
 
 # The tests with real processes, as patterns for their ids. `nodes` has all that no other slice has.
@@ -76,6 +76,11 @@ run_slice() {
             ;;
         upgrade) step 'forth, back, forth, and an upgrade' scripts/upgrade-test.sh ;;
         library) step 'the library in another package' scripts/library-test.sh ;;
+        machines)
+            skip_code=77 step 'Ansible: a test cluster' scripts/machines-test.sh --build staging
+            skip_code=77 step 'Ansible: production' scripts/machines-test.sh production
+            skip_code=77 step 'Docker and Compose' scripts/machines-test.sh docker
+            ;;
         release)
             step 'archive, package and symbols' scripts/release.sh
             step 'package and demo in a bare Debian' scripts/release-test.sh
@@ -94,7 +99,7 @@ first_seed() {
 
 row() { printf '%-12s %-40s %-8s %3d:%02d' "$1" "$2" "$3" $(($4 / 60)) $(($4 % 60)); }
 
-# Usage: [skip_code=N] step TITLE COMMAND... With the exit code N, the command says that it lacks its data.
+# Usage: [skip_code=N] step TITLE COMMAND... With the exit code N, the command says that it cannot run here.
 step() {
     local start=$SECONDS code=0 result
     printf '\n%(%T)T  %s: %s\n' -1 "$slice" "$1"

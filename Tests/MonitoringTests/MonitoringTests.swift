@@ -97,7 +97,8 @@ struct MonitoringTests {
         let (local, remote) = (try #require(try job(isLocal: true)), try #require(try job(isLocal: false)))
         #expect(local["file_sd_configs"]?[0]?["files"]?[0]?.string == #"/my: "cluster"/t.json"#)
         #expect(remote["static_configs"]?[0]?["targets"]?[0]?.string == "10.0.0.1:7421")
-        #expect(local["static_configs"] == nil && remote["file_sd_configs"] == nil)
+        #expect(remote["file_sd_configs"]?[0]?["files"]?[0]?.string == "prometheus-services.json")
+        #expect(local["static_configs"] == nil)
     }
 
     /// So an operator can lint them.

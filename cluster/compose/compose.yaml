@@ -53,7 +53,7 @@ services:
     image: "suanpan:<%version%>"
     hostname: backup
     user: "<%user%>:<%group%>"
-    command: [backup, /cluster/backup, --dir, /cluster]
+    command: [backup, /cluster/backup, --dir, /cluster, --admin, "0.0.0.0:7391"]
     restart: unless-stopped
     read_only: true
     cap_drop: [ALL]
@@ -122,6 +122,32 @@ services:
         target: /cluster/oversight
     networks:
       nodes: {ipv4_address: "<%network.export%>"}
+  # The settlement agent. It starts only with '--profile settle'. It runs in the workspace, because only that has the
+  # books of the central bank.
+  settle:
+    profiles: [settle]
+    image: "suanpan:<%version%>"
+    user: "<%user%>:<%group%>"
+    command: [settle, --follow, --dir, /cluster]
+    restart: unless-stopped
+    read_only: true
+    cap_drop: [ALL]
+    security_opt: ["no-new-privileges:true"]
+    # These empty folders hide the nodes' data.
+    tmpfs:
+      # <%#nodes%>
+      - /cluster/node-<%id%>
+      # <%/nodes%>
+    volumes:
+      - type: bind
+        source: "<%source%>"
+        target: /cluster
+      - type: bind
+        source: "<%source%>/certificates"
+        target: /cluster/certificates
+        read_only: true
+    networks:
+      nodes: {ipv4_address: "<%network.settle%>"}
 networks:
   nodes:
     ipam:

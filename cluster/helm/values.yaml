@@ -75,6 +75,11 @@ export:
     requests: {cpu: 50m, memory: 512Mi}
   nodeSelector: {}
 
+# Runs the settlement agent in the operator's pod. Without settlement, the nodes' disks fill up. Turn it on as soon as
+# the cluster has its participants.
+settlement:
+  enabled: false
+
 # The pod with the workspace and the console.
 operator:
   storage: 1Gi

@@ -11,6 +11,9 @@ scrape_configs:
       - files: ["<%targetFile%>"]
     # <%/isLocal%>
     # <%^isLocal%>
+    # The playbook lists gateways, backups and exporters in this file. Copy it into the folder of prometheus.yml.
+    file_sd_configs:
+      - files: [prometheus-services.json]
     # Generate this file anew when you have added or decommissioned a node.
     static_configs:
       # <%#nodes%>
@@ -20,5 +23,6 @@ scrape_configs:
           node: "<%labels.node%>"
           city: "<%labels.city%>"
           data_centre: "<%labels.data_centre%>"
+          machine: "<%labels.machine%>"
       # <%/nodes%>
     # <%/isLocal%>

@@ -48,8 +48,10 @@ package final class BackupService: Sendable {
 
     /// Runs until it is cancelled.
     ///
-    /// - Parameter report: gets a line when the backup has become current, and for each new problem.
-    package func run(report: (String) -> Void) async throws {
+    /// - Parameters:
+    ///   - report: gets a line when the backup has become current, and for each new problem.
+    ///   - started: is called when the certificates and the backup's directory have proved usable.
+    package func run(report: (String) -> Void, started: () -> Void = {}) async throws {
         // On a machine of its own, the folder has only this file and some certificates.
         guard FileStore.exists(workspace.topologyFile) else { throw Failure.noCluster(workspace: workspace.root) }
         let known = try Failure.configuring { try TopologyFile.topology(path: workspace.topologyFile) }
@@ -60,6 +62,7 @@ package final class BackupService: Sendable {
             files, cluster: known.cluster, nodes: known.nodes, seed: .random(in: 0 ... .max), now: Clocks.monotonic())
         // Only now is it known that this program may change the files.
         try files.prepare()
+        started()
         follower.place = files.place
         defer { follower.flush() }
         var (reported, refusal): (String?, String?)

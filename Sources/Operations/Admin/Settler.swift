@@ -20,6 +20,8 @@ package struct Settler: Sendable {
     package var timeout = Duration.seconds(30)
     /// Gets messages for people.
     package var note: @Sendable (String) -> Void = { _ in }
+    /// Is called when the settler has the agent's certificate and the central bank's books.
+    package var started: @Sendable () -> Void = {}
 
     /// Gets the difference after a loss, once, and says whether to book it. If not, settlement stops there, until
     /// another settler has booked it.
@@ -38,6 +40,9 @@ package struct Settler: Sendable {
         let client = try admin.asParticipant(id)
         defer { client.close() }
         var agent = SettlementAgent(client.topology)
+        // Without the books, a settler that follows would seem to work until a window closes.
+        if follows { _ = try workspace.centralBank() }
+        started()
         var deadline = ContinuousClock.now + timeout
         var hasComparedBooks = false
         var shown = CentralBank.Difference?.none

@@ -65,6 +65,7 @@ package struct GatewayProcess: Sendable {
         ]
         let participants = GatewayParticipants(workspace)
         try await AdminServer.serve(pages, address: adminHost, port: ports().admin) { _ in
+            ServiceManager.notifyReady()
             while participants.now.isEmpty { try await Task.sleep(for: .milliseconds(100)) }
         }
     }
@@ -111,6 +112,7 @@ package struct GatewayProcess: Sendable {
         try await withThrowingTaskGroup { [roster] group in
             group.addTask {
                 for await port in listening {
+                    ServiceManager.notifyReady()
                     var roster = roster
                     try await roster.follow(
                         for: gateway, at: file.address(port: port), lock: lock, log: log, ready: ready)

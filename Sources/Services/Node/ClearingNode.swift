@@ -168,6 +168,7 @@ package final class ClearingNode: NIOScheduledCallbackHandler {
         let effects = engine.takeEffects()
         carryOut(effects)
         engine.reuse(effects)
+        if !ports.hasLoadedDisk, engine.isRunning { ports.hasLoadedDisk = true }
         followMap()
         let end = clock.monotonic
         iterationTime.add(end - start)

@@ -37,10 +37,12 @@ final class NodePorts {
     /// Gets all new connections, requests for pages, and completions of the disk.
     var stage: (any NodeStage)?
     var certificateReloads = NodeStatus.Certificates()
-    private(set) var listener: Listener?
+    private(set) var listener: Listener? { didSet { notifyIfStarted() } }
     /// For the admin port, and for the metrics address if there is one.
-    private(set) var pageServers: [AdminServer] = []
+    private(set) var pageServers: [AdminServer] = [] { didSet { notifyIfStarted() } }
     private var ended: ((NodeEnd) -> Void)?
+    /// A stage sets this when the node has replayed its log, or has found that it must wait for a map.
+    var hasLoadedDisk = false { didSet { notifyIfStarted() } }
 
     init(
         _ configuration: NodeConfiguration, cluster: ClusterID, server: TLSContext, client: TLSContext,
@@ -59,6 +61,12 @@ final class NodePorts {
 
     /// Ends the process. Only the first reason counts.
     func end(_ reason: NodeEnd) { ended.take()?(reason) }
+
+    /// The start needs no peer, because the first node of a cluster that is down must be able to start.
+    private func notifyIfStarted() {
+        let listens = listener != nil && pageServers.count == (configuration.metrics == nil ? 1 : 2)
+        if hasLoadedDisk, listens, !isEnding { ServiceManager.notifyReady() }
+    }
 
     func open() {
         Listener.bind(

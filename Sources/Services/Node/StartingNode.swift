@@ -60,7 +60,11 @@ final class StartingNode: NodeStage {
         for event in effects.events { ports.log.write(event) }
         if let failure = effects.fatal { return ports.end(.failed(failure)) }
         // The engine must not get a completion that it has not asked for.
-        guard diskOperations == 0, let (replica, map) = newcomer.result else { return }
+        guard diskOperations == 0 else { return }
+        guard let (replica, map) = newcomer.result else {
+            if !ports.hasLoadedDisk { ports.hasLoadedDisk = true }
+            return
+        }
         // Not `abort`: `cluster init` waits for its reply. Handshakes may finish, or peers would log a warning.
         for connection in connections.values { connection.close() }
         next.take()?(replica, map)

@@ -29,6 +29,16 @@ static const suanpan_file files[] = {
 #embed "gateway/page.js"
     NEXT("openapi.yaml")
 #embed "../../../docs/reference/openapi.yaml"
+    NEXT("ansible/deploy.yml")
+#embed "../../../cluster/ansible/deploy.yml"
+    NEXT("ansible/inventory.yml")
+#embed "../../../cluster/ansible/inventory.yml"
+    NEXT("ansible/services.yml.j2")
+#embed "../../../cluster/ansible/services.yml.j2"
+    NEXT("ansible/tasks/await.yml")
+#embed "../../../cluster/ansible/tasks/await.yml"
+    NEXT("ansible/tasks/update.yml")
+#embed "../../../cluster/ansible/tasks/update.yml"
     NEXT("compose/compose.yaml")
 #embed "../../../cluster/compose/compose.yaml"
     NEXT("monitoring/alerts.yml")
@@ -203,6 +213,8 @@ static const suanpan_file files[] = {
 #embed "../../../cluster/systemd/suanpan-gateway.service"
     NEXT("systemd/suanpan-node@.service")
 #embed "../../../cluster/systemd/suanpan-node@.service"
+    NEXT("systemd/suanpan-settle.service.in")
+#embed "../../../cluster/systemd/suanpan-settle.service.in"
     END};
 
 const suanpan_file *suanpan_files(long *count) {

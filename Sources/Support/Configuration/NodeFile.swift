@@ -80,7 +80,7 @@ package struct NodeFile: Hashable, Sendable {
     ///
     /// - Parameter metrics: see `ClusterTopology.metricsAddress`.
     package static func text(
-        _ node: TopologyNode, data: String = "data", allowFaults: Bool = false, logLevel: String = "info",
+        _ node: TopologyNode, allowFaults: Bool = false, logLevel: String = "info",
         logFormat: LogFormat = .text, metrics: String? = nil, hasSmallDisk: Bool = false
     ) -> String {
         let line = metrics.map { "metrics: \(JSON.text($0))\n" } ?? ""
@@ -89,7 +89,7 @@ package struct NodeFile: Hashable, Sendable {
             version: 1
             node: \(node.id)
             \(addressLines(node).joined(separator: "\n"))
-            data: \(data)
+            data: data
             certificate: ../certificates/node-\(node.id).pem
             key: ../certificates/node-\(node.id).key
             authority: ../certificates/ca.pem

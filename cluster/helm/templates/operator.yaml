@@ -70,6 +70,12 @@ spec:
         - name: console
           command: [suanpan, console{{ if not .Values.demo.enabled }}, --read-only{{ end }}]
           {{- $shared | nindent 10 }}
+        {{- if (.Values.settlement).enabled }}
+        # Only this pod's volume has the books of the central bank.
+        - name: settlement
+          command: [suanpan, settle, --follow]
+          {{- $shared | nindent 10 }}
+        {{- end }}
         {{- if .Values.demo.enabled }}
         - name: banks
           command: [suanpan, simulate, bank]

@@ -3,6 +3,7 @@ import SuanpanAdmin
 import SuanpanBackup
 import SuanpanClearingModel
 import SuanpanCommandSupport
+import SuanpanService
 import SuanpanText
 
 struct BackupCommand: ParsableCommand {
@@ -33,7 +34,9 @@ struct BackupRun: AsyncParsableCommand {
     func run() async throws {
         let service = BackupService(location.workspace, target: target)
         try await untilInterrupted {
-            try await metrics.serving({ service.metrics }, while: { try await service.run(report: Terminal.note) })
+            try await metrics.serving(
+                { service.metrics },
+                while: { try await service.run(report: Terminal.note, started: ServiceManager.notifyReady) })
         }
     }
 }

@@ -30,7 +30,7 @@ struct ClusterCreate: AsyncParsableCommand {
         try await workspace.create(request) { Terminal.note($0) }
         let next =
             workspace.admin.processes == nil
-            ? "docs/operating/deployment.md says what to copy to which machine, and how to found it"
+            ? "'suanpan cluster generate ansible' is the next step: see docs/operating/deployment.md"
             : "'suanpan cluster up' starts it"
         output.render(
             ["cluster": "\(try workspace.state().cluster)", "workspace": workspace.root],

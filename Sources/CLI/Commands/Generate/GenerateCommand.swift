@@ -11,7 +11,7 @@ struct GenerateCommand: ParsableCommand {
               suanpan cluster generate systemd --output units
             """,
         subcommands: [
-            GenerateSystemd.self, GenerateCompose.self, GeneratePrometheus.self, GenerateAlerts.self,
-            GenerateGrafana.self,
+            GenerateAnsible.self, GenerateSystemd.self, GenerateCompose.self, GeneratePrometheus.self,
+            GenerateAlerts.self, GenerateGrafana.self,
         ])
 }

@@ -17,12 +17,7 @@ struct GenerateCompose: ParsableCommand {
 
     func run() throws {
         let nodes = try options.read().nodes
-        let workspace = options.workspace
-        guard workspace.hasCluster else {
-            throw ConfigurationError(
-                file: options.file, problem: "the directory of this file has no cluster",
-                remedy: "name the topology.yaml in the workspace that 'suanpan cluster create' has made")
-        }
+        let workspace = try options.originalWorkspace()
         let file = GeneratedFile(
             template: "compose/compose.yaml",
             [
@@ -35,8 +30,8 @@ struct GenerateCompose: ParsableCommand {
         try options.write([file], folder: "compose")
     }
 
-    /// The network with the addresses of all nodes. The machine itself has the highest free address, and backup and
-    /// exporter the next ones.
+    /// The network with the addresses of all nodes. The machine itself has the highest free address, and backup,
+    /// exporter and settlement agent the next ones.
     private func network(of nodes: [TopologyNode]) throws(ConfigurationError) -> [String: String] {
         let addresses = nodes.map { $0.address.split(separator: ".") }
         let block = addresses[0].dropLast().joined(separator: ".")
@@ -53,7 +48,7 @@ struct GenerateCompose: ParsableCommand {
         let free = (1...254).reversed().filter { !taken.contains("\($0)") }
         return [
             "subnet": "\(block).0/24", "gateway": "\(block).\(free[0])", "backup": "\(block).\(free[1])",
-            "export": "\(block).\(free[2])",
+            "export": "\(block).\(free[2])", "settle": "\(block).\(free[3])",
         ]
     }
 }

@@ -52,6 +52,16 @@ struct GenerateOptions: ParsableArguments {
         return try TopologyFile.topology(path: file)
     }
 
+    /// The workspace, if it is the one that has the nodes' files.
+    func originalWorkspace() throws -> Workspace {
+        guard workspace.hasCluster, try workspace.state().seeds == nil else {
+            throw ConfigurationError(
+                file: file, problem: "the directory of this file lacks the nodes' settings and keys",
+                remedy: "name the workspace that 'suanpan cluster create' has made")
+        }
+        return workspace
+    }
+
     /// Writes new files. Changes nothing if one of them exists already.
     ///
     /// - Parameter folder: for the files, unless the user names another one.

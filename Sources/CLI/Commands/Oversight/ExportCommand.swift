@@ -4,6 +4,7 @@ import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanCommandSupport
 import SuanpanOversight
+import SuanpanService
 import SuanpanSupervisor
 import SuanpanText
 
@@ -43,7 +44,12 @@ struct ExportCommand: AsyncParsableCommand {
             if !once { Terminal.note("exporting to \(options.folder); Ctrl-C ends it") }
             do {
                 let goal: Exporter.Goal? = once ? .present : untilWindow.map { .window($0) }
-                try await metrics.serving({ exporter.metrics }, while: { try await exporter.run(until: goal) })
+                try await metrics.serving(
+                    { exporter.metrics },
+                    while: {
+                        ServiceManager.notifyReady()
+                        try await exporter.run(until: goal)
+                    })
             } catch let error as Failure {
                 // Ctrl-C also ends DuckDB.
                 if Task.isShuttingDownGracefully { throw CancellationError() }

@@ -2,6 +2,7 @@ import ArgumentParser
 import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanCommandSupport
+import SuanpanService
 import SuanpanSettlement
 import SuanpanSupervisor
 import SuanpanText
@@ -57,6 +58,7 @@ struct SettleCommand: AsyncParsableCommand {
         settler.file = file
         settler.timeout = timeout.duration
         settler.note = { Terminal.note($0) }
+        settler.started = ServiceManager.notifyReady
         settler.confirms = { difference in
             if difference.digestText == confirm?.lowercased() { return true }
             if let confirm { Terminal.note("the difference is another one than \(confirm):") }
