@@ -68,7 +68,7 @@ run_slice() {
             ;;
         monitoring)
             step 'the console in Chromium' scripts/with-console.sh Tests/Judges/browser.py
-            step 'alerts in Prometheus' Tests/Judges/monitoring-test.sh
+            step 'alerts and dashboard in Prometheus' Tests/Judges/monitoring-test.sh
             ;;
         site)
             step 'the site and its links' make docs

@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
-# Checks the files that `suanpan cluster generate` writes for Prometheus and Grafana. First promtool reads them, and
-# tries every alert with the series of monitoring-test.yml. Then a Prometheus watches a healthy cluster, and no alert
-# may fire. Then this cluster and three others break, and the alerts must notice it. All of it takes about 3 minutes on
-# two cores.
+# Checks the files that `suanpan cluster generate` writes for Prometheus and Grafana. First dashboard.py compares the
+# dashboard with a known run, and promtool tries every alert with the series of monitoring-test.yml. Then a Prometheus
+# watches a healthy cluster, and no alert may fire. Then this cluster and three others break, and the alerts must notice
+# it. All of it takes about 4 minutes on two cores.
 #
 # LedgerImbalance, ReplicaStateMismatch, IdDecidedTwice and EventLoopStall are tried only with the series: on a real
 # cluster, only a bug in Suanpan can cause them. So is HistoryForked: LostFileTests makes a real fork.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-scripts/prerequisites.sh promtool:prometheus openssl:openssl
+scripts/prerequisites.sh promtool:prometheus openssl:openssl python3:python3 curl:curl
 scripts/duckdb.sh
 scripts/build.sh
 suanpan=$PWD/.build/release/suanpan
@@ -58,7 +58,7 @@ trap 'exit 130' INT TERM
 begin() {
     end_all
     rm -rf "$files" "$work/data"
-    "$suanpan" cluster up "$@" --no-authorisation --detach >/dev/null
+    "$suanpan" cluster up "$@" --detach >/dev/null
     for kind in prometheus alerts grafana; do "$suanpan" cluster generate "$kind" --output "$files"; done
     # Prometheus scrapes every second, so that the test need not wait for it.
     sed -i 's/_interval: 5s/_interval: 1s/' "$files/prometheus.yml"
@@ -106,7 +106,20 @@ await_alerts() {
     for name in "$@"; do await "$name" finds "ALERTS{alertname='Suanpan$name'}"; done
 }
 
-begin --topology cluster/local-6.yaml --card-link
+begin --nodes 3 --shards 2 --participants 30 --gateways 2
+await "three nodes and two gateways" finds "count(up == 1) == 5"
+# As in a deployment, the job also has a backup and an exporter.
+cluster=$(query "up{node='1'}" | grep -oP 'cluster="\K[^"]+')
+sed -i '/job_name: clients/d; s/scrape_interval: 1s/scrape_interval: 500ms/' "$files/prometheus.yml"
+cat >>"$files/prometheus.yml" <<END
+    static_configs:
+      - {targets: ['$backup_address'], labels: {cluster: '$cluster', service: backup}}
+      - {targets: ['$export_address'], labels: {cluster: '$cluster', service: export}}
+END
+kill -HUP "$prometheus"
+python3 Tests/Judges/dashboard.py "$suanpan" "$files/grafana.json" "$address"
+
+begin --topology cluster/local-6.yaml --card-link --no-authorisation
 promtool test rules Tests/Judges/monitoring-test.yml
 await "six nodes, a gateway and a card link" finds "count(up == 1) == 8"
 await "a leader of every shard" finds "sum(suanpan_shard_leader) == 13"
@@ -164,7 +177,7 @@ kill "$exporter"
 await_alerts GatewayDown ExportBehind
 
 # Each node has every shard. Node 3 misses the next maps, the rebalance waits for it, and then it counts as dead.
-begin --nodes 3 --shards 1
+begin --nodes 3 --shards 1 --no-authorisation
 await "the first map" finds "count(suanpan_map_number) == 3"
 "$suanpan" cluster partition 3 >/dev/null
 await "the loss of node 3" eval '"$suanpan" cluster rebalance --dry-run 2>&1 | grep "waits for node 3" >/dev/null'
@@ -182,7 +195,7 @@ await "no alert after the move" \
     finds "absent(ALERTS{alertname!~'Suanpan(DiskFillingUp|DiskSlow|FaultActive|NoBackup)'})"
 
 # Node 1 has the directory and shard 2, and node 2 has shard 1. No bank responds.
-begin --nodes 2 --shards 2 --replicas 1
+begin --nodes 2 --shards 2 --replicas 1 --no-authorisation
 "$suanpan" cluster partition 1 >/dev/null
 "$suanpan" load --rate 100 --duration 1s >>"$work/load.log" 2>&1 || true
 "$suanpan" window cut-off >/dev/null
@@ -202,7 +215,7 @@ await_alerts ClockAheadOfLog
 # In the last cluster, each shard has only one replica, so nobody can help it. Node 1 has the directory and shard 2,
 # and node 2 has shard 1. With so few open files, each node has room for 59 clients.
 ulimit -n 620
-begin --nodes 2 --shards 2 --replicas 1
+begin --nodes 2 --shards 2 --replicas 1 --no-authorisation
 data=$SUANPAN_DIR/node-2/data
 "$suanpan" cluster kill 2 >/dev/null
 cp -a "$data" "$work/older-data"

@@ -220,6 +220,27 @@ tests:
         eval_time: 2h
         exp_samples: []
 
+  # Everything is down. Node 2 was decommissioned, the backup has run for a moment, and the exporter never.
+  - interval: 15s
+    input_series:
+      - {series: 'up{cluster="0123456789abcdef0123456789abcdef", node="1"}', values: 1 0+0x20}
+      - {series: 'up{cluster="0123456789abcdef0123456789abcdef", node="2"}', values: 0+0x20}
+      - {series: 'up{cluster="0123456789abcdef0123456789abcdef", gateway="1"}', values: 0+0x20}
+      - {series: 'up{cluster="0123456789abcdef0123456789abcdef", service="backup"}', values: 1 0+0x20}
+      - {series: 'up{cluster="0123456789abcdef0123456789abcdef", service="export"}', values: 0+0x20}
+      - {series: 'suanpan_backup_lag_seconds{cluster="0123456789abcdef0123456789abcdef", service="backup"}',
+        values: 1 stale}
+      - {series: 'suanpan_node_state{cluster="0123456789abcdef0123456789abcdef", member="2", state="dropped"}',
+        values: 1 stale}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 3m
+        exp_samples:
+          - {labels: '{alertname="SuanpanNodeDown"}', value: 1}
+          - {labels: '{alertname="SuanpanGatewayDown"}', value: 1}
+          - {labels: '{alertname="SuanpanBackupBehind"}', value: 1}
+          - {labels: '{alertname="SuanpanExportBehind"}', value: 1}
+
   # The only node is away for more than three hours. Its shard has no leader until the node leads again.
   - interval: 15s
     input_series:

@@ -32,10 +32,10 @@ struct MonitoringTests {
             (Metric.all + Metric.gateway + Metric.cardLink + Metric.backup + Metric.export).flatMap(\.samples)
         )
         .union(Self.alerts.matches(of: /record: (\S+)/).map { String($0.1) })
-        // Prometheus adds the last four: see ClusterTopology.metricTargets.
+        // Prometheus adds the labels of its targets and of its alerts.
         let labels = Set(
             (Metric.all + Metric.gateway + Metric.cardLink + Metric.backup + Metric.export).flatMap(\.labels) + [
-                "cluster", "node", "gateway", "alertname",
+                "cluster", "node", "gateway", "service", "alertname", "alertstate", "severity",
             ])
         for file in [Self.alerts, Self.dashboard] {
             let queried = Set(file.matches(of: /[a-z:]*suanpan_[a-z_:]+/).map { String($0.0) })

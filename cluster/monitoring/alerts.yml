@@ -200,9 +200,12 @@ groups:
           runbook: "docs/reference/files.md#client-limits"
       # scraping a node fails, and nobody has decommissioned it
       - alert: SuanpanNodeDown
-        # The id of a cluster has 32 digits. It finds the nodes in a job of any name.
-        expr: "up{cluster=~'[0-9a-f]{32}', gateway=''} == 0 unless on (cluster, node) label_replace(group by (cluster,
-          member) (suanpan_node_state{state=~'leaving|dropped'}), 'node', '$1', 'member', '(.*)')"
+        # The id of a cluster has 32 digits. It finds the nodes in a job of any name. While all nodes are down,
+        # Prometheus must remember which ones were decommissioned.
+        expr: "up{cluster=~'[0-9a-f]{32}', node!=''} == 0 unless on (cluster, node) label_replace(group by (cluster,
+          member) (suanpan_node_state{state=~'leaving|dropped'} or
+          last_over_time(suanpan_node_state{state='dropped'}[1d]) unless on (cluster) suanpan_map_number),
+          'node', '$1', 'member', '(.*)')"
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -412,10 +415,12 @@ groups:
           summary: "A card issuer's books may differ from the ledger."
           remedy: "List what is open: suanpan gateway card-link list<%dir%>"
           runbook: "docs/operating/runbook.md#cards-fail"
-      # a backup is over 10 s behind, or has stopped within the last day
+      # a backup is over 10 s behind, or does not run
       - alert: SuanpanBackupBehind
+        # A target without the label 'service' is missed only for a day after it has stopped. So is an exporter.
         expr: "suanpan_backup_lag_seconds > 10
-          or (max_over_time(suanpan_backup_lag_seconds[1d]) unless suanpan_backup_lag_seconds)"
+          or (max_over_time(suanpan_backup_lag_seconds[1d]) unless suanpan_backup_lag_seconds)
+          or up{cluster=~'[0-9a-f]{32}', service='backup'} == 0"
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -431,11 +436,12 @@ groups:
           summary: "The cluster has no current backup that can be restored."
           remedy: "Start one, or read the output of its process. Its place is in: suanpan cluster status<%dir%>"
           runbook: "docs/operating/disasters.md#run-a-backup"
-      # an exporter is over a minute or 64 windows behind, has a new gap, or has stopped within the last day
+      # an exporter is over a minute or 64 windows behind, has a new gap, or does not run
       - alert: SuanpanExportBehind
         expr: "suanpan_export_lag_seconds > 60 or suanpan_export_unchecked_windows > 64
           or (max_over_time(suanpan_export_lag_seconds[1d]) unless on (cluster) suanpan_export_lag_seconds)
-          or delta(suanpan_export_gaps[1h]) > 0"
+          or delta(suanpan_export_gaps[1h]) > 0
+          or (up{cluster=~'[0-9a-f]{32}', service='export'} == 0 unless on (cluster) suanpan_export_lag_seconds)"
         for: 1m
         labels: {severity: critical}
         annotations:
