@@ -115,8 +115,9 @@ start_machines() {
         : >"$root/etc/resolv.conf"
         tr -d - </proc/sys/kernel/random/uuid >"$root/etc/machine-id"
         rm -f "$root"/etc/systemd/system/*.wants/{docker,containerd,postgresql,apt,e2scrub,fstrim}*
-        cp -a "$work/.ssh" "$root/etc/skel"
         chroot "$root" useradd --create-home --shell /bin/bash alice
+        cp -a "$work/.ssh" "$root/home/alice"
+        chroot "$root" chown --recursive alice: /home/alice
         echo 'alice ALL=(ALL) NOPASSWD: ALL' >"$root/etc/sudoers.d/alice"
         ip netns add "m$machine"
         ip link add "m$machine" up master lan type veth peer name eth0 netns "m$machine"
