@@ -183,8 +183,9 @@ let tests: [Target] = [
         "EngineTests", imports: "Backup", "ClearingModel", "ClientCore", "Engine", "EngineTestKit", "FileFormats",
         "Growth", "Ledger", "LogStore", "LogTestKit", "Meters", "Raft", "TestKit", "Wire"),
     test(
-        "ExperimentsTests", imports: "Audit", "ClearingModel", "CommandSupport", "Experiments", "Faults", "Reports",
-        "Settlement", "TestKit", "Text", "ToolTestKit", "Wire", "Workload", "Workspace"),
+        "ExperimentsTests", imports: "Admin", "Audit", "ClearingModel", "CommandSupport", "Configuration",
+        "Experiments", "Faults", "Reports", "Settlement", "TestKit", "Text", "ToolTestKit", "Wire", "Workload",
+        "Workspace"),
     test(
         "FXTests", imports: "ClearingModel", "ClientCore", "FX", "GatewayStore", "Ledger", "SQL", "TestKit", "Text",
         "Wire"),

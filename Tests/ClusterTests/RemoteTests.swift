@@ -82,6 +82,8 @@ extension TimedProcesses {
         #expect(Load.ends.contains(chaos.code) && chaos.json["lost"] as? Int == 0, "\(chaos)")
         let faults = chaos.json["faults"] as? [[String: Any]]
         #expect(faults?.map { $0["injected"] as? Bool } == [true, true], "\(chaos)")
+        let downtimes = faults?.last?["downtimes"] as? [[String: Any]]
+        #expect(downtimes?.map { $0["isOver"] as? Bool } == [true], "\(chaos)")
         #expect(chaos.out.contains("no audit has checked"), "\(chaos)")
 
         let plan = try run(

@@ -53,7 +53,10 @@ extension Supervisor {
             throw error
         }
         new.applied = Clocks.wall()
-        if let duration, faultTasks[number] == nil {
+        if now.isElsewhere, new.kind == .kill {
+            // Nothing here keeps these nodes down, so there is nothing to heal.
+            now.faults.removeAll { $0.number == number }
+        } else if let duration, faultTasks[number] == nil {
             faultTasks[number] = Task {
                 guard (try? await Task.sleep(for: duration)) != nil else { return }
                 await report { _ = try await change { try await $0.heal { $0.number == number } } }

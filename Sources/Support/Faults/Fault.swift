@@ -204,7 +204,7 @@ package enum Fault: Codable, Hashable, Sendable {
     }
 
     /// The targets that the fault names.
-    var targets: [Target] {
+    package var targets: [Target] {
         var targets: [Target] = []
         _ = replacingTargets { target in
             targets.append(target)

@@ -59,7 +59,7 @@ struct DrawOptions: ParsableArguments {
         try workspace.admin.requireRunning()
         let status = try await workspace.survey()
         let kinds = Fault.Kind.allCases.filter { kind in
-            if status.isElsewhere == true { return status.allowsFaults && !kind.needsNodesHere }
+            if status.isElsewhere == true { return !kind.needsNodesHere }
             return kind != .wipe && (status.allowsFaults || !kind.isInsideNode)
         }
         let scenario = Scenario.drawn(

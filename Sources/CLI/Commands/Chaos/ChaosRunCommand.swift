@@ -4,6 +4,7 @@ import SuanpanCommandSupport
 import SuanpanExperiments
 import SuanpanFaults
 import SuanpanFiles
+import SuanpanSupervisor
 
 struct ChaosRunCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -14,8 +15,11 @@ struct ChaosRunCommand: AsyncParsableCommand {
 
             A scenario with 'cluster:' gets a new cluster, which is removed if the run is valid. Any other scenario \
             runs on the cluster in --dir, and so do the faults of a seed if you give --dir. \
-            Whatever happens, all faults are healed. If its nodes run on other \
-            machines, queries take the place of the audit, and nodes cannot be paused, powered off, restarted or wiped.
+            Whatever happens, all faults are healed.
+
+            If --dir names a cluster on other machines, it takes the place of 'cluster:'. All its nodes must allow \
+            faults. Queries replace the audit, and a killed node is down until its service manager starts it. A \
+            scenario that does not fit is refused: nodes cannot be paused, powered off, restarted or wiped there.
 
             There are two verdicts. Safety fails if a payment or notification is lost or duplicated, if books differ, \
             or if a shard does not recover. Service fails if 'expect' is missed. While a shard has its quorum, it also \
@@ -56,10 +60,12 @@ struct ChaosRunCommand: AsyncParsableCommand {
         let seed = draw.firstSeed
         let scenario = try await scenario(seed: seed)
         try scenario.requireMeasuredLimits()
+        // This also refuses a series that cannot run.
+        let run = try await chaosRun(scenario, in: out) { Terminal.note($0) }
         if let count { return try await interruptible { try await runSeries(of: count, scenario.name, from: seed) } }
-        let run = try chaosRun(scenario, in: out) { Terminal.note($0) }
         let record = try await interruptible { try await run.run(on: location.workspace) }
-        try output.write(record, in: run.directory, flag: scenario.cluster == nil ? location.workspace.dirOption : "")
+        let flag = record.scenario.cluster == nil ? location.workspace.dirOption : ""
+        try output.write(record, in: run.directory, flag: flag)
         if record.interrupted { throw ExitCode(ExitStatus.interrupted) }
         try Evaluation(record).verdict.exit()
     }
@@ -96,7 +102,11 @@ struct ChaosRunCommand: AsyncParsableCommand {
         try (hasErrors ? .failed : summary.verdict).exit()
     }
 
-    private func chaosRun(_ scenario: Scenario, in directory: String?, log: @escaping Testbed.Log) throws -> ChaosRun {
+    private var isElsewhere: Bool { location.workspace.admin.processes == nil }
+
+    private func chaosRun(
+        _ scenario: Scenario, in directory: String?, log: @escaping Testbed.Log
+    ) async throws -> ChaosRun {
         var scenario = scenario
         if crash {
             guard scenario.traps != nil else {
@@ -104,7 +114,10 @@ struct ChaosRunCommand: AsyncParsableCommand {
             }
             scenario.traps?.crashes = true
         }
-        var run = try ChaosRun(scenario, program: program, in: directory)
+        var run =
+            (location.dir != nil || scenario.cluster == nil) && isElsewhere
+            ? try await ChaosRun(scenario, program: program, in: directory, elsewhere: location.workspace)
+            : try ChaosRun(scenario, program: program, in: directory)
         run.log = log
         run.ignoresTimes = unlimited
         // The data of many clusters would fill the disk. Only a failure is worth that.
@@ -126,7 +139,7 @@ struct ChaosRunCommand: AsyncParsableCommand {
         if let builtIn = Scenario.builtIn.first(where: { $0.name == file }) {
             scenario = builtIn
             // Such a scenario tests a program, so any cluster will do.
-            if builtIn.load.isIdle, location.dir != nil {
+            if builtIn.load.isIdle, location.dir != nil, !isElsewhere {
                 scenario.cluster = nil
                 scenario.subscribers = nil
                 scenario.windows = nil
@@ -140,7 +153,8 @@ struct ChaosRunCommand: AsyncParsableCommand {
             scenario.load.rate = rate
             scenario.load.percent = nil
         }
-        if let dir = location.dir, scenario.cluster != nil {
+        if let dir = location.dir, scenario.cluster != nil, !isElsewhere {
+            guard location.workspace.hasCluster else { throw Failure.noCluster(workspace: location.workspace.root) }
             throw Failure.usage(
                 "\(file) makes a cluster of its own, and would not test \(dir): leave out --dir, or use a scenario "
                     + "without 'cluster'")

@@ -64,7 +64,12 @@ struct ClusterBanks {
                 // No participant is ever removed, so their number tells whether they have changed.
                 let report = ChildReport(participants: banks.count, stoppedBanks: stopped)
                 if report != reported {
-                    let next = banks.isEmpty ? nil : try await begin(banks)
+                    let next = banks.isEmpty ? nil : try await BankShift.begin(configuration(banks))
+                    if next != nil {
+                        Terminal.note(
+                            "\(Clocks.wall().timeOfDay) UTC: \(banks.count) participants \(BankCommand.ready)")
+                        Terminal.note(BankResult.heading)
+                    }
                     shift?.task.cancel()
                     shift = next
                     reported = report
@@ -86,11 +91,13 @@ struct ClusterBanks {
             try? await Task.sleep(for: .milliseconds(100))
         }
     }
+}
 
+extension BankShift {
     /// Starts banks, and waits until they are subscribed to all authorisation requests.
-    private func begin(_ participants: [ParticipantID]) async throws -> BankShift {
+    static func begin(_ configuration: BankConfiguration) async throws -> BankShift {
         let state = BankShift.State()
-        var banks = try configuration(participants)
+        var banks = configuration
         banks.ready = { state.isReady.store(true, ordering: .relaxed) }
         let task = Task { [banks] in
             do { _ = try await BankRunner.run(banks) } catch { state.failure.withLock { $0 = error } }
@@ -100,14 +107,12 @@ struct ClusterBanks {
             if let error = state.error { throw error }
             return state.isReady.load(ordering: .relaxed)
         }
-        Terminal.note("\(Clocks.wall().timeOfDay) UTC: \(participants.count) participants authorise payments now")
-        Terminal.note(BankResult.heading)
         return BankShift(state: state, task: task)
     }
 }
 
 /// Banks that run until others take over.
-private struct BankShift {
+struct BankShift {
     final class State: Sendable {
         /// Whether the banks are subscribed to all authorisation requests.
         let isReady = Atomic(false)

@@ -15,14 +15,15 @@ struct FaultOptions: ParsableArguments {
 
     /// With a duration, waits for it, and then ends the fault. If this command is killed, the supervisor ends it.
     func inject(_ fault: Fault, in workspace: Workspace) async throws {
-        guard workspace.admin.processes == nil, try workspace.supervision() == nil else {
+        guard workspace.admin.processes == nil, try fault.kind == .kill || workspace.supervision() == nil else {
             return try await inject(fault, SupervisorClient.noting(workspace))
         }
         guard duration != nil || fault.kind == .kill || fault.kind.needsNodesHere else {
             throw Failure.usage("the nodes run on other machines, so the fault ends with this command: add --for 10s")
         }
         try await Supervisor.visit(workspace) { supervisor in
-            guard duration == nil else { return try await inject(fault, supervisor) }
+            guard fault.kind == .kill else { return try await inject(fault, supervisor) }
+            if duration != nil { Terminal.note("--for has no effect on a kill on other machines") }
             let done = try await supervisor.inject(fault)
             output.render(FaultRow(done), text: "done: \(done.text). Only a service manager starts it again")
         }

@@ -2,9 +2,12 @@ import ArgumentParser
 import ServiceLifecycle
 import SuanpanAdmin
 import SuanpanClearingModel
+import SuanpanClient
 import SuanpanCommandSupport
 import SuanpanExperiments
+import SuanpanSimulatedBanks
 import SuanpanSupervisor
+import SuanpanTestAccounts
 import SuanpanWorkload
 import SuanpanWorkspace
 import Synchronization
@@ -19,6 +22,8 @@ struct LoadCommand: AsyncParsableCommand {
             The load sends payments for all institutions whose certificates are in the workspace. Each has a \
             connection to each node. With --connections N, the load uses one certificate for all of them, like a \
             service bureau, and N connections.
+
+            A test cluster on other machines runs no simulated banks. Unless you give --mix, the load plays them.
 
             Exit codes: 0 done, 1 nothing was accepted, 3 inconclusive (the load generator was the bottleneck), \
             130 interrupted.
@@ -71,7 +76,11 @@ struct LoadCommand: AsyncParsableCommand {
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
-        let result = try await run(try await load())
+        let load = try await load()
+        let banks = try await startBanks(for: load)
+        defer { banks?.task.cancel() }
+        let result = try await run(load)
+        if let error = banks?.state.error { Terminal.note("the simulated banks ended early: \(error)") }
         for error in result.errors.suffix(5) { Terminal.note("connection: \(error)") }
         output.render(result)
         if let unserved = result.unserved {
@@ -161,10 +170,32 @@ struct LoadCommand: AsyncParsableCommand {
         return plan
     }
 
+    /// Plays the banks of a cluster on other machines. Whoever chooses the mix may have other banks, which these would
+    /// contradict.
+    private func startBanks(for load: LoadConfiguration) async throws -> BankShift? {
+        let workspace = location.workspace
+        guard load.mix == .clearing, workspace.admin.processes == nil else { return nil }
+        guard mix == nil else {
+            Terminal.note("with --mix, the load plays no banks: 'suanpan simulate bank' does")
+            return nil
+        }
+        var banks = BankConfiguration(
+            topology: load.topology, identities: try Access.bureaus(for: load.population.participants.banks, workspace),
+            agreementFile: workspace.agreementFile)
+        banks.behaviour = .usual
+        banks.behaviour.declinesOnlyLoad = true
+        banks.testAccounts = TestAccountTokens(key: try workspace.accountKey())
+        return try await BankShift.begin(banks)
+    }
+
     /// The mix that suits a cluster. Says which one it is, and why.
     private func usualMix(_ workspace: Workspace) throws -> LoadMix {
         let state = try workspace.state()
-        // If the nodes are on other machines, nobody has started banks.
+        // Only generated banks are played. Imported ones may be real.
+        if workspace.admin.processes == nil, state.hasBanks, state.participants > 0, workspace.certificates.canIssue {
+            Terminal.note("mix: clearing, with banks that this load simulates. They decline some payments")
+            return .clearing
+        }
         guard state.hasBanks, let now = try workspace.supervision(), workspace.admin.processes != nil else {
             Terminal.note("mix: transfers, without authorisation, because this cluster has no simulated banks")
             return .transfers

@@ -1,5 +1,6 @@
 import Glibc
 import ServiceLifecycle
+import SuanpanAdmin
 import SuanpanClient
 import SuanpanCommandSupport
 import SuanpanFaults
@@ -30,6 +31,7 @@ package struct ChaosRun: Sendable {
     package var ignoresTimes = false
     private let scenario: Scenario
     private let program: [String]
+    private var remark: String?
 
     /// - Parameters:
     ///   - program: the user's program and its arguments; empty = none.
@@ -43,6 +45,28 @@ package struct ChaosRun: Sendable {
         guard (FileStore.names(self.directory) ?? []).isEmpty else {
             throw .configuration("\(self.directory) has files already: name a new directory with --out")
         }
+    }
+
+    /// A run on the cluster of a workspace whose nodes run on other machines, whatever `cluster` the scenario has.
+    package init(_ scenario: Scenario, program: [String], in directory: String?, elsewhere: Workspace) async throws {
+        guard program.isEmpty else {
+            throw Failure.configuration("a program can be tested only on a cluster of this machine: leave out --dir")
+        }
+        var status = try await elsewhere.survey()
+        // Only a node that responds says whether it allows faults.
+        try await waitUntil(every: .milliseconds(200), for: .seconds(30)) {
+            if status.nodes.allSatisfy({ $0.accepted != nil }) { return true }
+            status = try await elsewhere.survey()
+            return false
+        }
+        let fitted = try scenario.fitted(toElsewhere: status)
+        guard scenario.banks == nil || elsewhere.certificates.canIssue else {
+            throw Failure.configuration(
+                "simulated banks need ca.key, which \(elsewhere.root) lacks: use the workspace that has created the "
+                    + "cluster, or a scenario with 'mix: transfers'")
+        }
+        try self.init(fitted.scenario, in: directory)
+        remark = fitted.remark
     }
 
     private var journal: String { "\(directory)/journal.jsonl" }
@@ -59,6 +83,7 @@ package struct ChaosRun: Sendable {
         defer { rmdir(directory) }
         let own = Workspace(path: "\(directory)/cluster")
         let log = log
+        if let remark { log(remark) }
         let scenario = try await scenario.withMeasuredRate(in: scenario.cluster == nil ? existing : own, log: log)
         if let shape = scenario.cluster { log("making a cluster of \(shape.nodes) nodes in \(own.root)") }
         let testbed =
@@ -77,6 +102,7 @@ package struct ChaosRun: Sendable {
             if !scenario.load.isIdle { log(LoadInterval.heading) }
             var record = try await experiment.run()
             record.ignoresTimes = ignoresTimes
+            record.remark = remark
             let verdict = try write(&record, flag: testbed.isOwn ? "" : existing.dirOption)
             // An interruption alone is no reason to keep the run's journal and cluster.
             let isKept = keeps.contains(record.interrupted && verdict != .failed ? .valid : verdict)
@@ -104,6 +130,8 @@ package struct ChaosRun: Sendable {
             return await testbed.remove()
         }
         await testbed.close()
-        if FileStore.exists(journal) { log("kept: journal and cluster of this run in \(directory)") }
+        if FileStore.exists(journal) {
+            log("kept: journal\(testbed.isOwn ? " and cluster" : "") of this run in \(directory)")
+        }
     }
 }

@@ -118,7 +118,7 @@ extension Evaluation {
             let text =
                 "the disks are on other machines, so no audit has checked for duplicates, that the ledger "
                 + "balances, or that the replicas agree"
-            return run.confirmation == nil ? [] : [Finding(.valid, text)]
+            return [run.confirmation == nil ? nil : text, run.remark].compactMap { $0 }.map { Finding(.valid, $0) }
         }
     }
 }

@@ -171,7 +171,10 @@ extension Evaluation {
                     : Finding(verdict, "left no evidence", fault: row.number)
             }
             let text = "the load generator was the bottleneck. Try a rate of \(run.lowerRate.grouped) TPS"
-            return faults + (run.load.generatorLimited ? [Finding(.inconclusive, text)] : [])
+            let kills = run.faults.flatMap { kill in
+                run.untested(by: kill).map { Finding(verdict, $0, fault: kill.number) }
+            }
+            return faults + kills + (run.load.generatorLimited ? [Finding(.inconclusive, text)] : [])
         }
 
         private func usual(_ limit: Double) -> Double? { run.isMeantToOverload ? nil : limit }

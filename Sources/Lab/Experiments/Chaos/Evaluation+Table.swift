@@ -57,6 +57,7 @@ extension Evaluation.Row {
     var notes: [String] {
         guard fault.failure == nil else { return [] }
         var notes = lacksEvidence ? ["left no evidence"] : []
+        notes += (fault.downtimes ?? []).map(\.text)
         if httpsOutage != nil { notes.append("stopped HTTPS") }
         let silent = silentShards
         if !silent.isEmpty { notes.append("nothing served afterwards in \(silent.named)") }

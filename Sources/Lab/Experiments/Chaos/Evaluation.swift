@@ -54,6 +54,7 @@ extension Evaluation {
             let outagesMs: [Double]
             let recoverySeconds, recoveryAfterHealingSeconds: Double?
             let late: UInt64
+            let downtimes: [RunRecord.Fault.Downtime]?
         }
 
         let verdict, safety, service: Verdict
@@ -83,7 +84,7 @@ extension Evaluation {
             Result.Fault(
                 number: row.number, text: row.text, injected: row.isInjected, outagesMs: row.outages,
                 recoverySeconds: row.recoveryTime, recoveryAfterHealingSeconds: row.recoveryTimeAfterHealing,
-                late: row.late)
+                late: row.late, downtimes: row.fault.downtimes)
         }
         let mistakes = ofProgram.map { Dictionary(uniqueKeysWithValues: $0.cases.map { ("\($0.key)", $0.value) }) }
         let traps = ofProgram.map { Dictionary(uniqueKeysWithValues: $0.traps.map { ($0.rawValue, $1.name) }) }

@@ -29,7 +29,8 @@ package struct Experiment: Sendable {
             return switch self {
             case .second(let second, _): second.text
             case .began(let fault): line(fault, at: fault.begin, "begins: \(fault.text)")
-            case .ended(let fault): line(fault, at: fault.end, "ends")
+            case .ended(let fault):
+                line(fault, at: fault.end, (["ends"] + (fault.downtimes ?? []).map(\.text)).joined(separator: "; "))
             case .over(let fault) where fault.kind.part == .map:
                 line(fault, at: fault.end, "is over: \(fault.evidence.joined(separator: ", "))")
             case .over(let fault): line(fault, at: fault.caughtUp, "is over: everything has caught up")
@@ -107,10 +108,8 @@ package struct Experiment: Sendable {
     private func check() async throws {
         let workspace = testbed.workspace
         try scenario.requirePayer(hasProgram: program != nil)
-        guard !testbed.isOwn else { return }
-        guard program == nil || !testbed.isElsewhere else {
-            throw Failure.configuration("a program can be tested only on a cluster of this machine: leave out --dir")
-        }
+        // For a cluster elsewhere, see `Scenario.fitted(toElsewhere:)`.
+        guard !testbed.isOwn, !testbed.isElsewhere else { return }
         guard scenario.banks != .instant, scenario.windows == nil, scenario.gateways == nil else {
             throw Failure.configuration(
                 "'banks: instant', 'windows' and 'gateways' would change the cluster in \(workspace.root) for good: "
@@ -121,7 +120,6 @@ package struct Experiment: Sendable {
                 "'\(step.fault.kind.rawValue)' would change the cluster in \(workspace.root) for good: give the "
                     + "scenario a 'cluster' of its own")
         }
-        if testbed.isElsewhere { return try await checkElsewhere() }
         guard try scenario.traps == nil || workspace.state().allowFaults else {
             throw Failure.configuration(
                 "the cluster in \(workspace.root) allows no faults, and so no traps: 'suanpan cluster restart all "
@@ -134,20 +132,6 @@ package struct Experiment: Sendable {
             "the nodes in \(workspace.root) allow no network, disk or clock faults: 'suanpan cluster restart all "
                 + "--allow-faults' changes this. Or leave out the faults that need it: add --without "
                 + steps.joined(separator: ","))
-    }
-
-    /// Throws an error if the scenario needs what is not possible from another machine.
-    private func checkElsewhere() async throws {
-        let impossible = scenario.steps.filter(\.fault.kind.needsNodesHere)
-        guard impossible.isEmpty else {
-            let kinds = Set(impossible.map(\.fault.kind.rawValue)).sorted().joined(separator: ", ")
-            throw Failure.configuration(
-                "the nodes run on other machines, so these faults are not possible: \(kinds). Leave them out: add "
-                    + "--without \(impossible.map { "\($0.number)" }.joined(separator: ","))")
-        }
-        guard scenario.steps.contains(where: { $0.fault.kind.isInsideNode || $0.fault.kind == .kill }) else { return }
-        let closed = try await testbed.status().nodes.filter { $0.accepted != nil && $0.faults == nil }
-        if !closed.isEmpty { throw Failure.faultsDisabled(on: closed.map(\.id)) }
     }
 }
 

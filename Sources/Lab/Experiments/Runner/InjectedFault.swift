@@ -9,10 +9,12 @@ import SuanpanWorkspace
 
 /// A fault that a run has injected, and what the run knows about it.
 struct InjectedFault {
-    let active: ActiveFault
+    private(set) var active: ActiveFault
     var record: RunRecord.Fault
     /// Whether everything that the fault has broken has caught up, or has run out of time to do so.
     var isOver = false
+    /// When the scenario wants it to end.
+    let plannedEnd: Double
     /// The last window that the fault has kept from being settled.
     var heldWindow = WindowID.zero
     /// The most that the counters of its nodes have grown, by what they count.
@@ -45,11 +47,27 @@ struct InjectedFault {
         record = RunRecord.Fault(
             number: step.number, kind: kind, text: text, mechanism: active.way, nodes: active.nodes,
             begin: clock.seconds(at: active.since))
+        plannedEnd = record.begin + step.seconds
         // Nobody here can see their processes. The fault has begun only because their connections have ended.
         if kind == .kill, status.isElsewhere == true {
             record.mechanism = "request"
             record.evidence.append("\(active.nodes.named): connection ended")
+            record.downtimes = active.nodes.map { .init(of: $0) }
         }
+    }
+
+    /// Follows nodes on other machines, whose processes nobody here can see.
+    mutating func followElsewhere(_ sample: ClusterSampler.Sample, _ clock: RunClock) {
+        guard record.end == nil, sample.time > clock.seconds(at: active.applied) else { return }
+        record.measureDowntimes(sample.status, at: sample.time)
+        // A node that is back excuses no outage.
+        for back in record.downtimes ?? [] where back.isOver {
+            active.holds.removeAll { $0 == Child.node(back.node).name }
+        }
+        // A failing disk ends the process, and with it the counter of its failures.
+        guard record.kind == .disk, !active.holds.isEmpty, record.evidence.isEmpty else { return }
+        let ended = zip(before, now(sample.status)).filter { $0.state != .stopped && $1.state == .stopped }
+        if !ended.isEmpty { record.evidence.append("\(ended.map(\.0.id).named): connection ended") }
     }
 
     /// Whether what the fault has stopped cannot work yet. A node on an empty disk has no vote until it is refilled.

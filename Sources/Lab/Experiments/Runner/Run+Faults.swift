@@ -52,6 +52,8 @@ extension Run {
     func end(_ number: Int) async throws {
         timeline.end(number)
         guard let position = faults.firstIndex(where: { $0.record.number == number }) else { return }
+        // Only its service manager can start the node. `watch` sees when it does.
+        guard faults[position].record.downtimes == nil else { return }
         await collectEvidence(position)
         do {
             try await supervisor.end(faults[position].active)
@@ -68,7 +70,7 @@ extension Run {
 
     /// Ends all faults that last.
     func heal() async {
-        let open = faults.indices.filter { faults[$0].record.end == nil }
+        let open = faults.indices.filter { faults[$0].record.end == nil && faults[$0].record.downtimes == nil }
         guard !open.isEmpty else { return }
         for position in open { await collectEvidence(position) }
         do {
@@ -85,6 +87,15 @@ extension Run {
     func watch(_ position: Int, _ sample: ClusterSampler.Sample) async throws {
         let fault = faults[position].record
         let active = faults[position].active
+        if testbed.isElsewhere { faults[position].followElsewhere(sample, clock) }
+        if fault.downtimes != nil, fault.end == nil {
+            if faults[position].record.end != nil {
+                try await experiment.progress(.ended(faults[position].record))
+            } else if sample.time > faults[position].plannedEnd + Self.timeout {
+                try await giveUp(fault.number, "a node of fault \(fault.number) was not started again in time")
+            }
+            return
+        }
         if let inside = active.insideGateways, try await isAtWork(inside, position) { return }
         let isRestart = fault.kind == .restart
         if isRestart, fault.end == nil, try await !supervisor.faults().contains(where: { $0.number == active.number }) {
@@ -108,7 +119,8 @@ extension Run {
             return try await giveUp(fault.number, why)
         }
         faults[position].record.caughtUp = sample.time
-        timeline.finish(fault.number, at: clock.now)
+        // A node that is back early must not bring later faults together that the scenario keeps apart.
+        timeline.finish(fault.number, at: max(clock.now, fault.downtimes == nil ? 0 : faults[position].plannedEnd))
         try await experiment.progress(.over(faults[position].record))
     }
 

@@ -40,6 +40,8 @@ package struct RunRecord: Codable, Sendable {
         package var evidence: [String] = []
         /// For a fault inside the gateways: the ledger's ids of the payments whose responses or events it has hit.
         package var payments: [String]?
+        /// For a kill on other machines: how long each node was down.
+        package var downtimes: [Downtime]?
 
         package init(
             number: Int, kind: SuanpanFaults.Fault.Kind, text: String, mechanism: String, nodes: [NodeID], begin: Double
@@ -154,6 +156,8 @@ package struct RunRecord: Codable, Sendable {
     package var shards: Int
     /// Whether outages, latency and recovery time have no limits (`--unlimited`).
     package var ignoresTimes = false
+    /// What was left out of the scenario for a cluster elsewhere, as a sentence.
+    package var remark: String?
 
     // MARK: - Over time
 
