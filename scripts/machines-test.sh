@@ -91,7 +91,6 @@ test_staging() {
     operator "$(block 'Test it')"
     await_settlement
 
-    operator 'exec suanpan simulate bank' >"$work/banks" 2>&1 &
     operator 'echo $$ >load.pid; exec suanpan load --rate 300 --duration 1h --journal journal' >"$work/load" 2>&1 &
     load=$!
     follow Changes
@@ -111,6 +110,7 @@ test_staging() {
     before=$(of_nodes MainPID 1 2)
     power_off 3
     refused UNREACHABLE deploy --limit "'!node-3'" -e suanpan_package=other.deb -e suanpan_wait_seconds=2
+    ! grep -q '^changed: .node-2' "$work/out" || fail "the playbook has gone on after a failure"
     expect "the other nodes' processes while a machine is off" "$before" "$(of_nodes MainPID 1 2)"
     power_on 3
     quietly deploy -e suanpan_package=other.deb
@@ -183,7 +183,7 @@ test_production() {
     sed -i -e 's|^# store: .*|store: postgresql://postgres@10.0.4.1/postgres|' \
         -e 's/^hosts: .*/hosts: [10.0.3.1, 10.0.4.1]/' "$home/.suanpan/gateway.yaml"
     follow Gateways
-    mkdir -p "$work"/4/var/lib/suanpan/{backup/files,export/oversight}/lost+found
+    mkdir -p "$work"/4/var/lib/suanpan/{gateway,backup/files,export/oversight}/lost+found
     quietly deploy -e suanpan_package=suanpan.deb -e suanpan_duckdb=duckdb
     expect "the keys of machine 1" 'node-1.key node-2.key' "$(keys 1)"
     expect "the keys of machine 4" 'backup.key gateway-client-1.key gateway-server.key regulator.key' "$(keys 4)"
@@ -200,12 +200,14 @@ test_production() {
     await targets_are_up 10
     say "Prometheus reaches six nodes, two gateways, the backup and the exporter"
 
-    quietly operator 'suanpan gateway add 2; suanpan cluster certificates renew node-3'
+    quietly operator 'cp -r .suanpan older; suanpan gateway add 2; suanpan cluster certificates renew node-3
+        suanpan cluster certificates revoke participant-1'
     on 1 systemctl stop suanpan-node@2
     follow Changes
     for machine in 3 4; do
         quietly operator "curl --fail -K .suanpan/certificates/participant-2.curl https://10.0.$machine.1:7400/v1/events"
     done
+    refused 'revoked.pem is newer' deploy -e suanpan_workspace=/home/alice/older
 
     check_unit 1 node@1
     for unit in gateway backup export; do check_unit 4 $unit; done
@@ -244,6 +246,7 @@ test_docker() {
     quietly suanpan cluster certificates renew node-1
     quietly shell "$(block 'Docker Compose' 4)"
     await suanpan cluster status
+    ! logs_have suanpan-node-1-1 'thread priority' || fail "a node logs a needless warning"
     quietly compose down
     suanpan audit
 

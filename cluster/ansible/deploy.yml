@@ -14,6 +14,16 @@
   any_errors_fatal: true
   become: true
   tasks:
+    # Nodes may have joined through another workspace. A cluster that is down must be mended all the same.
+    - name: Let the workspace learn the cluster's present nodes
+      run_once: true
+      delegate_to: localhost
+      ansible.builtin.command:
+        argv: ["{{ suanpan_program }}", cluster, status, --dir, "{{ suanpan_workspace }}"]
+      vars: {ansible_become: false}
+      changed_when: false
+      failed_when: false
+
     - name: Read the workspace and the package
       run_once: true
       ansible.builtin.set_fact:
@@ -60,10 +70,17 @@
     - name: Check the machine
       ansible.builtin.shell: |
         refuse() { echo "$*" >&2; exit 1; }
-        # While the certificate authority is replaced, the old and the new ca.pem have one certificate in common.
-        for file in /etc/suanpan/{.,regulator}/certificates/ca.pem /var/lib/suanpan/*/certificates/ca.pem; do
-            [ ! -e "$file" ] || tr -d '\n' <"$file" | grep -qF -e "$AUTHORITIES" \
-                || refuse "$file is of another cluster. If this is the right machine, remove that file"
+        revoked() { openssl storeutl -noout -text /dev/stdin | grep 'Serial Number' | sort; }
+        for folder in /etc/suanpan{,/regulator}/certificates /var/lib/suanpan/{gateway,backup}/certificates; do
+            [ ! -L $folder ] || refuse "$folder is a link. Remove it"
+            [ -e $folder/ca.pem ] || continue
+            # While the certificate authority is replaced, the old and the new ca.pem have a certificate in common.
+            tr -d '\n' <$folder/ca.pem | grep -qFf <(tr -d '\n' <<<"$AUTHORITY" | grep -oE '[^-]{100,}') \
+                || refuse "$folder/ca.pem is of another cluster. If this is the right machine, remove that file"
+            # A node does not start with an older revocation list than it has seen.
+            forgotten=$(comm -23 <(revoked <$folder/revoked.pem) <(revoked <<<"$REVOKED"))
+            [ -z "$forgotten" ] || [ "$(<$folder/ca.pem)" != "$AUTHORITY" ] \
+                || refuse "$folder/revoked.pem is newer than the workspace's. Use the newest copy of the workspace"
         done
         for file in /usr/local/bin/suanpan /{etc,usr/local/lib}/systemd/system/suanpan-{node@,[bge]*}.service; do
             [ ! -e "$file" ] || refuse "$file would hide the file of the package. Remove it"
@@ -72,11 +89,25 @@
             || refuse "Suanpan is not installed. Add -e suanpan_package=FILE"
       args: {executable: /bin/bash}
       environment:
-        AUTHORITIES: "{{ authorities.splitlines() | join | regex_findall('[^-]{100,}') | join('\n') }}"
-      vars:
-        authorities: "{{ lookup('file', suanpan_workspace ~ '/certificates/ca.pem') }}"
+        AUTHORITY: "{{ lookup('file', suanpan_workspace ~ '/certificates/ca.pem') }}"
+        REVOKED: "{{ lookup('file', suanpan_workspace ~ '/certificates/revoked.pem') }}"
       changed_when: false
       check_mode: false
+
+    # With another key, a retry would no longer match its original payment.
+    - name: Check that the gateway keeps its account key
+      when: "'gateways' in group_names"
+      block:
+        - name: Look for the key
+          ansible.builtin.stat: {path: /var/lib/suanpan/gateway/certificates/account.key}
+          register: theirs
+        - name: Compare the key
+          ansible.builtin.assert:
+            that: not theirs.stat.exists or theirs.stat.checksum == ours
+            fail_msg: The workspace's account.key differs from the gateway's. Put the original into the workspace.
+            quiet: true
+          vars:
+            ours: "{{ lookup('pipe', 'sha1sum <' ~ (suanpan_workspace ~ '/certificates/account.key') | quote)[:40] }}"
 
     - name: Make the user
       ansible.builtin.user:
@@ -85,7 +116,7 @@
     - name: Make the folders
       ansible.builtin.file: {path: "{{ item }}", state: directory, owner: suanpan, group: suanpan, mode: "0750"}
       loop: >-
-        {{ ['/var/lib/suanpan'] + folders | product(['/certificates']) | map('join')
+        {{ ['/var/lib/suanpan'] + folders | product(['', '/certificates']) | map('join')
            + suanpan_nodes | default([]) | map('regex_replace', '^', '/etc/suanpan/node-') }}
 
     - name: Copy the machine's own keys
@@ -140,11 +171,11 @@
       when: chosen | length > 0
 
 # Unhealthy machines come first, because the change may be what they need, and no other one may stop before.
+# Ansible ends the run when a batch fails. With any_errors_fatal, it would go on after an unreachable machine.
 - name: Restart the outdated nodes, one machine at a time
   hosts: "{{ groups.unhealthy_nodes | default([]) + ['nodes'] }}"
   serial: 1
   gather_facts: false
-  any_errors_fatal: true
   become: true
   tasks:
     - name: Update the nodes
@@ -213,7 +244,6 @@
   hosts: "{{ groups.unhealthy_gateways | default([]) + ['backups', 'exporters', 'gateways'] }}"
   serial: 1
   gather_facts: false
-  any_errors_fatal: true
   become: true
   tasks:
     - name: Update the clients of a founded cluster

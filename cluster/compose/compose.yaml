@@ -146,6 +146,8 @@ services:
         source: "<%source%>/certificates"
         target: /cluster/certificates
         read_only: true
+      # The agent issues no certificate.
+      - {type: bind, source: /dev/null, target: /cluster/certificates/ca.key, read_only: true}
     networks:
       nodes: {ipv4_address: "<%network.settle%>"}
 networks:

@@ -7,6 +7,6 @@
   loop_control: {label: "{{ item.unit }}"}
   register: reply
   until: reply.status | default(0) == 200
-  retries: "{{ suanpan_wait_seconds | int // 2 + 1 }}"
+  retries: "{{ seconds | default(suanpan_wait_seconds) | int // 2 + 1 }}"
   delay: 2
   when: not ansible_check_mode

@@ -42,9 +42,13 @@
   check_mode: false
 
 - name: Change the machine
-  when: (package is changed or settings is changed or age is changed) and not ansible_check_mode
+  when:
+    - (package is changed or settings is changed or age is changed) and not ansible_check_mode
+    # A machine on which a node runs gets a new package only when it is that machine's turn to restart.
+    - verb == 'restart' or package is not changed or running_nodes | length == 0
   vars:
     units: "{{ chosen | map(attribute='unit') | join(' ') }}"
+    running_nodes: "{{ services | selectattr('kind', 'eq', 'node') | rejectattr('unit', 'in', down.stdout_lines) }}"
     others: "{{ peers | default([]) | rejectattr('host', 'eq', inventory_hostname) }}"
   block:
     # A service that crashes starts with the files that it finds. So these change only when it may be stopped.
@@ -67,9 +71,11 @@
             install || { apt-get update && install; }
           # needrestart would restart the nodes without waiting for the others.
           environment: {DEBIAN_FRONTEND: noninteractive, NEEDRESTART_SUSPEND: "1"}
-        - name: Wait for all others again, because the installation took a while
-          ansible.builtin.include_tasks: await.yml
-          vars: {awaited: "{{ others }}"}
+
+    # The wait and the installation may have taken minutes, in which one of the others may have failed.
+    - name: Check all others again
+      ansible.builtin.include_tasks: await.yml
+      vars: {awaited: "{{ others }}", seconds: 10}
 
     - name: Copy the settings
       ansible.builtin.copy: *settings
