@@ -16,4 +16,8 @@ if [ "${1:-}" != --keep ]; then
 fi
 "$suanpan" plan --from "$result" >.build/plan-example.txt
 sed -i -e '/^```text$/,/^```$/{/^```/!d}' -e '/^```text$/r .build/plan-example.txt' "$page"
+# The README has the first lines.
+sed '/^Run /,$d' .build/plan-example.txt >.build/plan-readme.txt
+sed -i -e '/^## Plan capacity$/,/^…$/{' -e '/^```text$/,/^…$/{/^```text$\|^…$/!d}' \
+    -e '/^```text$/r .build/plan-readme.txt' -e '}' README.md
 cat .build/plan-example.txt

@@ -20,7 +20,8 @@ extension TimedProcesses {
             print(outcome.out)
             outcome = try plan(budget: budget)
         }
-        try #require(outcome.code == 0 && outcome.out.hasPrefix("Buy 3 machines"), "\(outcome)")
+        try #require(outcome.code == 0 && outcome.out.hasPrefix("You need 3 machines"), "\(outcome)")
+        #expect(outcome.out.contains("A gateway took"), "\(outcome)")
         #expect(try place.leftovers == ["page.html", "run.json"])
 
         let other = try place.run(["plan", "--from", file, "--survive", "city+machine", "--json"])

@@ -17,14 +17,14 @@ struct PlanFlagsTests {
         #expect(requirements.growth == 0.6 && requirements.largestDebtor == 0.3 && requirements.slo.errors == 0.0001)
         #expect(requirements.years == 2 && requirements.survive == .both && requirements.retainedDays == 30)
         let machine = requirements.machine
-        #expect(machine.cores == 4 && machine.memoryBytes == 64e9 && machine.diskBytes == 2e12 && machine.price == 0.4)
+        #expect(machine.cores == 4 && machine.memoryBytes == nil && machine.diskBytes == 2e12 && machine.price == 0.4)
     }
 
     @Test func newRequirementsKeepTheRestOfTheOldOnes() throws {
-        let old = try read("--slo p50=5ms --peak 80000 --average 40000")
+        let old = try read("--slo p50=5ms --peak 80000 --average 40000 --https 50% --bulk 20% --machine network=10G")
         let other = try read("--growth 50%", old, date: 9)
         #expect(other.peak == 80_000 && other.growth == 0.5)
-        #expect(other.slo == old.slo)
+        #expect(other.slo == old.slo && other.https == 0.5 && other.bulk == 0.2 && other.machine.networkBits == 1e10)
         // The old peak is of the old time.
         #expect(other.date == 7)
         #expect(try read("--peak 90000", old, date: 9).date == 9)
@@ -36,9 +36,9 @@ struct PlanFlagsTests {
         ("--errors 0.01", "give 0% to 10%"), ("--peak many", "give 1 to 10000000"),
         ("--peak 10 --average 20", "--average 20 is above --peak 10"), ("--growth 1%,2%", "give 0% to 300%"),
         ("--years 1.5", "give 1 to 5"), ("--survive war", "'city+machine'"),
-        ("--machine ram=8G", "cores=…,disk=…,memory=…,price=…"),
+        ("--machine ram=8G", "cores=…,disk=…,memory=…,network=…,price=…"),
         ("--machine memory=8", "a size such as 64G or 16T"),
-        ("--retain 31d", "give 1d to 30d"),
+        ("--https 101%", "give 0% to 100%"), ("--retain 31d", "give 1d to 30d"),
     ])
     func mistakesSayWhatIsAllowed(line: String, says: String) throws {
         let error = try #require(throws: (any Error).self) { try read(line) }

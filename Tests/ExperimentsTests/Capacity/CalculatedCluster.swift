@@ -19,6 +19,8 @@ final class CalculatedCluster: TrialCluster {
     var random = SeededRandom(seed: 1)
     /// Whether it runs already, and so can neither lose nor gain nodes.
     var isFixed = false
+    /// The required peak, if the plan is for a cluster in `--dir`.
+    var runningPeak: Double?
     /// Changes a trial after it is calculated.
     var distort: (inout Trial) -> Void = { _ in }
     private var nodes = 3
@@ -27,7 +29,11 @@ final class CalculatedCluster: TrialCluster {
     static func record(_ change: (CalculatedCluster) -> Void = { _ in }) async throws -> PlanRecord {
         let cluster = CalculatedCluster()
         change(cluster)
-        let empty = PlanRecord(command: "suanpan plan", cluster: ClusterShape(), requirements: requirements)
+        var empty = PlanRecord(command: "suanpan plan", cluster: ClusterShape(), requirements: requirements)
+        if let peak = cluster.runningPeak {
+            empty.dirOption = " --dir mine"
+            empty.requirements.peak = peak
+        }
         let run = PlanRun(empty, on: cluster, budget: 300) { _ in }
         try await run.measure()
         return run.record

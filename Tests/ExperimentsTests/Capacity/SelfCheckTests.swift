@@ -43,7 +43,7 @@ struct SelfCheckTests {
     }
 
     @Test func aCapacityThatDoesNotHoldIsAnError() async throws {
-        let capacity = try #require(try await CalculatedCluster.record().curve(.city).capacity)
+        let capacity = try #require(try await CalculatedCluster.record().fittedCurve(.city).capacity)
         func summary(failing factors: [Double]) async throws -> Forecast.Summary {
             try await CalculatedCluster.record {
                 $0.distort = { trial in
@@ -54,6 +54,34 @@ struct SelfCheckTests {
         let once = try await summary(failing: [0.8])
         #expect(once.advice != nil && abs((once.worstError ?? 0) - 0.25) < 1e-6)
         #expect(try await summary(failing: [0.8, 0.64]).advice == nil)
+    }
+
+    @Test func oneMissDecidesNothing() async throws {
+        let clean = try await CalculatedCluster.record { $0.runningPeak = 70_000 }
+        let capacity = try #require(clean.forecast().summary.capacity)
+        for spoilt in clean.trials.indices where clean.trials[spoilt].loss == .city {
+            var number = 0
+            let summary = try await CalculatedCluster.record {
+                $0.runningPeak = 70_000
+                $0.distort = { trial in
+                    if number == spoilt { trial.latencies[.p99] = 900 }
+                    number += 1
+                }
+            }.forecast().summary
+            #expect(summary.capacity == capacity && summary.hasCarriedPeak == true, "trial \(spoilt)")
+            #expect(summary.selfCheck?.probes.map(\.hasPassed) == [true, false], "trial \(spoilt)")
+        }
+    }
+
+    @Test func aCheckThatPassesCountsAsCarried() async throws {
+        var record = try await CalculatedCluster.record()
+        let probe = try #require(record.trials.firstIndex { $0.purpose == .aboveCapacity })
+        record.trials[probe].served = record.trials[probe].rate
+        record.trials[probe].availability = .init(served: 900, unserved: [:])
+        record.trials[probe].latencies[.p99] = 100
+        let summary = record.forecast().summary
+        #expect(summary.capacity ?? 0 >= record.trials[probe].rate)
+        #expect(abs((summary.selfCheck?.probes.last?.factor ?? 0) - 1.25) < 1e-6, "the prediction stays")
     }
 
     @Test func withoutAPassedTrialThereIsNoAdvice() async throws {

@@ -12,14 +12,15 @@ struct PlanCommand: AsyncParsableCommand {
         commandName: "plan", abstract: "Measure a cluster's capacity, and say which machines to buy.",
         discussion: """
             This makes a cluster of three nodes, and measures its service against the offered load: whole, and with a \
-            city lost. It fits a model to that, checks the model against further runs, and removes everything again. \
-            That takes about five minutes, in which the machine should do nothing else.
+            city lost. It fits a model to that, checks the model against further runs, measures a gateway, and removes \
+            everything again. That takes about five minutes, in which the machine should do nothing else.
 
             The result stays in a file. --from answers other questions from it, without a new measurement, and \
             'suanpan chaos report' compares two. docs/operating/capacity-planning.md explains the advice.
 
-            Exit codes: 0 there is a checked advice, 1 no trial met the service level objective (SLO) or no cluster \
-            is enough, 2 the self-check failed or was made for another SLO, 130 interrupted.
+            Exit codes: 0 there is a checked advice; 1 no trial met the service level objective (SLO), no cluster is \
+            enough, or the one in --dir did not carry the peak; 2 the self-check failed, or a part of the question was \
+            not measured; 130 interrupted.
 
             Example:
               suanpan plan --budget 20s --peak 5000 --growth 40%
@@ -33,8 +34,8 @@ struct PlanCommand: AsyncParsableCommand {
     var mix: LoadMix?
     @Option(
         help: """
-            Measure the cluster in this workspace, and leave it running. It gets millions of test payments, and \
-            loses a city for a while. Default: new clusters.
+            Say whether the cluster in this workspace carries the peak, and leave it running. It gets millions of test \
+            payments, and loses a city for a while. Default: new clusters.
             """, completion: .directory)
     var dir: String?
     @Option(
@@ -84,7 +85,7 @@ struct PlanCommand: AsyncParsableCommand {
         }
         let (plan, failure) = try await interruptible {
             try await PlanStage.measure(
-                empty, in: existing ?? Workspace(path: "\(file).cluster"), budget: budget?.seconds ?? 300,
+                empty, running: existing, scratch: Workspace(path: "\(file).cluster"), budget: budget?.seconds ?? 300,
                 log: Terminal.note)
         }
         if let failure, plan.trials.isEmpty { throw failure }

@@ -23,15 +23,25 @@ package struct PlanFlags: ParsableArguments {
         help: "The share of all payments that the largest debtor pays. Default: as in the measured load.",
         transform: { try share($0, in: 1...100) })
     var largestDebtor: Double?
+    @Option(
+        help: "The share of all payments that come over HTTPS. With 0%, no gateway is measured. Default: 10%",
+        transform: { try share($0, in: 0...100) })
+    var https: Double?
+    @Option(
+        help: "The share of the payments over HTTPS that come in bulk requests. Default: 0%",
+        transform: { try share($0, in: 0...100) })
+    var bulk: Double?
     @Option(in: 1...5, help: "The planning horizon, in years. Default: 3") var years: Int?
     @Option(help: "What the cluster must survive. Default: a city, if the replicas allow it.")
     var survive: PlanRequirements.Survival?
     @Option(
         help: """
-            The machine that you can buy. With price=0.50, for an hour, the advice has the cost. \
-            Default: cores=8,memory=64G,disk=16T
+            The machine that you can buy, as in cores=8,memory=64G,disk=16T,network=10G. With price=0.50, for an hour, \
+            the advice has the cost. Default: each size as needed.
             """,
-        transform: { try pairs($0, ["cores": 1...1_024, "memory": sizes, "disk": sizes, "price": 0...10_000]) })
+        transform: {
+            try pairs($0, ["cores": 1...1_024, "memory": sizes, "disk": sizes, "network": sizes, "price": 0...10_000])
+        })
     var machine: [String: Double]?
     @Option(help: "The retention of payments after their business day. Default: 2d", transform: days)
     var retain: Int?
@@ -60,10 +70,13 @@ package struct PlanFlags: ParsableArguments {
         new.years = years ?? new.years
         new.survive = survive ?? new.survive
         new.largestDebtor = largestDebtor ?? new.largestDebtor
+        new.https = https ?? new.https
+        new.bulk = bulk ?? new.bulk
         if let machine {
             new.machine.cores = machine["cores"].map { Int($0) } ?? new.machine.cores
             new.machine.memoryBytes = machine["memory"] ?? new.machine.memoryBytes
             new.machine.diskBytes = machine["disk"] ?? new.machine.diskBytes
+            new.machine.networkBits = machine["network"] ?? new.machine.networkBits
             // An earlier price was that of another machine.
             new.machine.price = machine["price"]
         }
@@ -78,7 +91,7 @@ package struct PlanFlags: ParsableArguments {
 
 extension PlanRequirements.Survival: ExpressibleByArgument {}
 
-/// The allowed sizes of memory and disk, in bytes.
+/// The allowed sizes of memory and disk, in bytes, and of a network, in bits per second.
 private let sizes = 1e9...1e17
 
 private func objective(_ text: String) throws -> (quantile: ServiceLevelObjective.Quantile, milliseconds: Double) {

@@ -4,17 +4,25 @@ import SuanpanText
 
 /// What to buy, and how long it lasts.
 package struct Advice: Codable, Hashable, Sendable {
-    /// What can run out when payments grow.
-    package enum Resource: String, CaseIterable, Codable, Sendable {
-        case loop, cores, memory, disk, diskSpeed
+    /// A cluster, and the machines for it.
+    package struct Purchase: Codable, Hashable, Sendable {
+        package let cluster: ClusterShape
+        /// What each machine has: as `--machine` says, or else as much as it needs.
+        package let sizes: [Resource: Double]
+        /// What the busiest machine uses at the peak, after the worst loss.
+        package let used: [Resource: Double]
+    }
 
-        var name: String {
-            switch self {
-            case .loop: "a node's thread"
-            case .cores: "CPU"
-            case .memory: "memory"
-            case .disk: "disk space"
-            case .diskSpeed: "the disk's speed"
+    /// Why the busiest node cannot get a smaller share of the payments.
+    package enum Ceiling: String, Codable, Sendable {
+        case debtor, shards, nodes
+
+        func text(share: Double) -> String {
+            let part = "\(share.wholePercent) of the payments"
+            return switch self {
+            case .debtor: "the largest debtor's shard has \(part), and cannot be split"
+            case .shards: "this cluster's busiest shard has \(part), and only a new cluster can have more shards"
+            case .nodes: "a cluster has at most \(Limits.maximumNodes) nodes, so each holds \(part)"
             }
         }
     }
@@ -35,67 +43,79 @@ package struct Advice: Codable, Hashable, Sendable {
         var text: String { "at a peak of \(rate.rate) TPS" + (year.map { ", in \($0)" } ?? "") }
     }
 
-    /// The smallest cluster that carries today's payments.
-    package let cluster: ClusterShape
+    /// The fewest machines that carry today's payments.
+    package let today: Purchase
+    /// The same if the model is too low by the self-check's margin, and at the end of the planned years. `nil` = no
+    /// cluster is enough.
+    package let atWorst: Purchase?
+    package let later: Purchase?
     package let survival: PlanRequirements.Survival
-    /// The machines that are needed if the model is off by the self-check's margin. `nil` = no number is enough.
-    package let fewestMachines: Int
-    package let mostMachines: Int?
-    /// The machines that are needed at the end of the planned years. `nil` = no number is enough.
-    package let laterMachines: Int?
-    /// What runs out first in `cluster`, and when.
+    /// What runs out first on today's machines, and when.
     package let resource: Resource
     package let limit: Limit
-    /// The largest shard's share of all payments, and when it fills a node's event loop.
+    /// The least share of all payments that the busiest node can have, why, and when it fills the node's event loop.
     package let largestShare: Double
+    package let ceiling: Ceiling
     package let largestShard: Limit
-    /// Whether that is the shard of the largest debtor alone. Otherwise a cluster with more shards would carry more.
-    package let hasEnoughShards: Bool
-    /// Whether that shard leaves its event loop less than the planned headroom today.
+    /// Whether that share leaves its event loop less than the planned headroom today.
     package let lacksHeadroom: Bool
     /// The bytes per second between the nodes at today's peak.
     package let networkBytes: Double
+    /// `nil` = no payment comes over HTTPS, or no gateway was measured.
+    package let gateways: GatewayAdvice?
+
+    package var cluster: ClusterShape { today.cluster }
 
     /// - Parameter error: the margin of the self-check, which is below 1.
     init(_ sizing: Sizing, error: Double) throws(NoAdvice) {
         let requirements = sizing.requirements
         let options = sizing.options()
-        func machines(for growth: Double) -> Int? { options.first { $0.advisable >= growth }?.cluster.machines }
-        largestShare = sizing.shares.max() ?? 1
-        largestShard = Limit(growth: sizing.largestShardGrowth, requirements)
-
-        let fewest = options.filter { $0.cluster.machines == machines(for: 1) && $0.advisable >= 1 }
-        // Nodes cost no money. So there are enough for the planned years and the error, as far as they clearly help.
-        let wanted = min(sizing.plannedGrowth / (1 - error), 0.95 * (fewest.map(\.advisable).max() ?? 0))
-        guard let chosen = fewest.first(where: { $0.advisable >= wanted }) else {
+        let worst = 1 / (1 - error)
+        func option(for growth: Double) -> Sizing.Option? {
+            let enough = options.filter { $0.advisable >= growth }
+            let fewest = enough.filter { $0.cluster.machines == enough[0].cluster.machines }
+            // Nodes cost little. So there are enough for the error too, as far as they clearly help.
+            let wanted = min(worst, 0.95 * (fewest.map(\.advisable).max() ?? 0))
+            return fewest.first { $0.advisable >= wanted }
+        }
+        func purchase(for growth: Double) -> Purchase? { option(for: growth).map { sizing.purchase($0, for: growth) } }
+        guard let chosen = option(for: 1) else {
             throw Self.shortage(options.max { $0.advisable < $1.advisable }, sizing)
         }
-        cluster = chosen.cluster
+        today = sizing.purchase(chosen, for: 1)
+        atWorst = purchase(for: worst)
+        later = purchase(for: sizing.plannedGrowth)
         survival = sizing.survival
-        fewestMachines = machines(for: 1 / (1 + error)) ?? cluster.machines
-        mostMachines = machines(for: 1 / (1 - error))
-        laterMachines = machines(for: sizing.plannedGrowth)
-        resource = chosen.resource
-        limit = Limit(growth: chosen.growth, requirements)
-        hasEnoughShards = sizing.hasEnoughShards
+        let first = sizing.ends(of: chosen.loads, sizes: today.sizes)[0]
+        resource = first.resource
+        limit = Limit(growth: first.growth, requirements)
+        largestShare = sizing.largestShare
+        ceiling = sizing.ceiling
+        largestShard = Limit(growth: sizing.largestShardGrowth, requirements)
         lacksHeadroom = chosen.growth < 1
         networkBytes = sizing.networkBytes
+        gateways = sizing.record.gateway.flatMap { GatewayAdvice($0, requirements, sizing.survival) }
     }
 
     private static func shortage(_ best: Sizing.Option?, _ sizing: Sizing) -> NoAdvice {
-        let share = sizing.shares.max() ?? 1
-        let resource = best?.lastResource ?? .loop
-        let rate = (best?.advisable ?? 0) * sizing.requirements.highestRate
+        let peak = sizing.requirements.highestRate
+        func refusal(_ resource: Resource, at growth: Double, _ remedy: String) -> NoAdvice {
+            let when = growth * peak < 1 ? "even without payments" : "at a peak of \((growth * peak).rate) TPS"
+            let reason = growth * peak < 1 ? "" : ": \(sizing.ceiling.text(share: sizing.largestShare))"
+            return NoAdvice(
+                .failed, "\(resource.name) runs out before \(peak.rate) TPS; \(remedy).",
+                "However many machines there are, that happens \(when)\(reason).")
+        }
+        // A larger machine would not help if the thread runs out too.
+        guard let best, best.lastResource != .loop, sizing.largestShardGrowth >= 1 else {
+            let growth = best.flatMap { $0.lastResource == .loop ? $0.advisable : nil } ?? sizing.largestShardGrowth
+            return refusal(
+                .loop, at: growth, sizing.ceiling == .shards ? "make more shards" : "measure on faster cores")
+        }
         let remedy =
-            switch resource {
-            case .loop: sizing.hasEnoughShards ? "measure on faster cores" : "make more shards"
-            case .diskSpeed: "measure on a faster disk"
-            case .cores, .memory, .disk: "try a larger --machine"
-            }
-        return NoAdvice(
-            .failed, "\(resource.name) runs out; \(remedy).",
-            "However many machines there are, that happens at a peak of \(rate.rate) TPS. The busiest shard "
-                + "has \(share.wholePercent) of the payments, and cannot be split.")
+            best.lastResource == .diskSpeed
+            ? "measure on a faster disk" : "try a --machine with \(sizing.lacking(in: best).text)"
+        return refusal(best.lastResource, at: best.advisable, remedy)
     }
 }
 

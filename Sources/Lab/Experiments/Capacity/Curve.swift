@@ -27,7 +27,7 @@ package struct Curve: Sendable {
     let trials: [Trial]
 
     package init(_ trials: [Trial], loss: Trial.Loss, _ slo: ServiceLevelObjective) {
-        self.trials = trials.filter { $0.purpose == .curve && $0.loss == loss }.sorted { $0.rate < $1.rate }
+        self.trials = trials.filter { $0.purpose.isUsual && $0.loss == loss }.sorted { $0.rate < $1.rate }
         self.loss = loss
         self.slo = slo
     }

@@ -4,84 +4,134 @@ import SuanpanText
 
 /// The forecast for people. Terminal and report have the same sentences.
 extension Forecast {
-    /// One screen. Only the command may be wider than 80 columns.
+    /// Only the command may be wider than 80 columns.
     package var text: String {
         let table = check.flatMap { $0.runs.isEmpty ? nil : Table($0.table.header, rows: $0.table.rows).text } ?? ""
-        let parts = [lines(conclusion), lines(findings) + table, lines(assumptions)].filter { !$0.isEmpty }
+        let sizes = sizes.map { Table($0.header, rows: $0.rows, right: Array($0.header.indices.dropFirst())).text }
+        let parts = [
+            lines(answer), lines(needs), sizes ?? "", lines(remarks), lines(findings) + table, lines(assumptions),
+        ]
+        .filter { !$0.isEmpty }
         return parts.joined(separator: "\n").wrapped(columns: 80) + (command.map { "\n\($0)\n" } ?? "")
     }
 
     private func lines(_ sentences: [String]) -> String { sentences.map { "\($0)\n" }.joined() }
 
-    /// The advice, or why there is none.
-    package var conclusion: [String] {
-        guard let advice else { return refusal?.lines ?? [] }
-        let cluster = advice.cluster
-        let machine = requirements.machine
-        let shard =
-            advice.hasEnoughShards
-            ? "No purchase lifts one limit: the largest debtor's shard"
-            : "Only a new cluster with more shards lifts one limit: the busiest shard"
+    package var conclusion: [String] { answer + needs + remarks }
+
+    /// What the trials say about today's peak on the cluster in `--dir`. That needs no model.
+    var answer: [String] {
+        guard record.dirOption != nil, record.isComplete else { return [] }
+        let peak = requirements.highestRate.rounded()
+        let verb = hasCarriedPeak.map { $0 ? "carried" : "did not carry" } ?? "was not shown to carry"
+        let machines = record.isElsewhere ? record.cluster.machines.counted("machine") : "this machine"
         var lines = [
-            "\(keepsCluster(for: advice) ? "You need" : "Buy") \(cluster.machines.counted("machine")) with "
-                + "\(machine.cores.counted("core")), \(machine.memoryBytes.bytes) of memory and "
-                + "\(machine.diskBytes.bytes) of disk.",
-            "Run \(cluster.nodesPerMachine.counted("node")) on each, with \(cluster.shardsText).",
-            range(of: advice),
-            "\(advice.resource.name.sentence) runs out of headroom first: \(advice.limit.text).",
-            "\(shard) (\(advice.largestShare.wholePercent) of the payments) fills a node's thread "
-                + "\(advice.largestShard.text).",
+            "This cluster \(verb) the peak of \(Readable.whole(peak)) TPS with \(curve.loss.name).",
+            "It has \(record.cluster.nodes.counted("node")) on \(machines). \(curve.text)",
         ]
-        if advice.lacksHeadroom { lines.append("That leaves less headroom than is assumed below: try faster cores.") }
-        if cluster.cities > 1 {
-            lines.append("At today's peak, \((advice.networkBytes * 8 / 1e6).rate) Mbit/s flow between the cities.")
+        let lower = curve.trials.filter { $0.rate <= peak }
+        let misses = lower.count { !curve.slo.isMet(in: $0) }
+        if hasCarriedPeak == true, misses > 0 {
+            lines.append("But \(misses) of \(lower.count.counted("trial")) up to the peak missed the SLO.")
+        } else if hasCarriedPeak == nil {
+            let isLoadSlow = [.host, .generator].contains(curve.bottleneck)
+            lines.append("To find out, measure \(isLoadSlow ? "from a faster machine" : "again with this --peak").")
         }
-        if let price = machine.price {
-            let hourly = price * Double(cluster.machines)
-            let perMillion = hourly / (3_600 * requirements.meanRate) * 1e6
-            lines.append("The machines cost \(Fixed(hourly, 2)) an hour: \(Fixed(perMillion, 3)) a million payments.")
+        if curve.loss != .city, curve.best != nil {
+            let faults = record.isElsewhere && curve.loss == .nothing ? ", and nodes that allow faults" : ""
+            lines.append("The loss of a city was not tried: that needs a quorum in the other cities\(faults).")
         }
-        if record.dirOption != nil { lines.append(runningCluster) }
         return lines
     }
 
-    private func range(of advice: Advice) -> String {
-        let fewest = advice.fewestMachines.counted("machine")
-        let range =
-            switch advice.mostMachines {
-            case advice.fewestMachines?: "still \(fewest)"
-            case let most?: "\(advice.fewestMachines) to \(most) machines"
-            case nil: "\(fewest) at best, and at worst no number is enough"
-            }
-        let today = "If the model is \((check?.margin ?? 0).wholePercent) off: \(range)."
-        guard requirements.growth > 0 else { return today }
-        let year = WallTime(milliseconds: requirements.date).year + requirements.years
-        return "\(today) In \(year): \(advice.laterMachines?.counted("machine") ?? "too much load")."
+    /// What to order, or why there is no advice.
+    var needs: [String] {
+        guard let advice else { return refusal?.lines ?? [] }
+        let cluster = advice.cluster
+        return [
+            "You need \(cluster.machines.counted("machine")), each with \(advice.today.sizes.text).",
+            "\(advice.resource.name.sentence) runs out of headroom first: \(advice.limit.text).",
+            "Run \(cluster.nodesPerMachine.counted("node")) on each, with \(cluster.shardsText).",
+            gateways(of: advice),
+        ]
     }
 
-    /// What the trials say about today's peak on the cluster in `--dir`.
-    private var runningCluster: String {
-        let machines = record.isElsewhere ? record.cluster.machines.counted("machine") : "this machine"
-        let result = hasCarriedPeak.map { "It has \($0 ? "" : "not ")carried the peak with \(curve.loss.name)." }
-        return "This cluster has \(record.cluster.nodes.counted("node")) on \(machines). "
-            + (result ?? "The trials do not show whether it carries the peak.")
+    private func gateways(of advice: Advice) -> String {
+        guard requirements.httpsShare > 0 else { return "No gateways are counted: no payment comes over HTTPS." }
+        guard let gateways = advice.gateways else {
+            return "Gateways are not counted, because this run has measured none. If payments come over HTTPS, measure "
+                + "again with --https."
+        }
+        return "If \(requirements.httpsShare.percent) of the payments come over HTTPS "
+            + "(\(requirements.bulkShare.percent) of them in bulk), add \(gateways.text)"
+    }
+
+    /// The nodes' machines: how full they are, and what an error or growth would change.
+    var sizes: (header: [String], rows: [[String]])? {
+        guard let advice else { return nil }
+        let columns = Resource.forSale + [.loop]
+        let today = advice.today
+        func cells(_ amounts: [Resource: Double]) -> [String] { columns.map { amounts[$0].map($0.cell) ?? "" } }
+        func row(_ name: String, _ purchase: Advice.Purchase) -> [String] {
+            [name, "\(purchase.cluster.machines)", "\(purchase.cluster.nodes)"] + cells(purchase.sizes)
+        }
+        let shares = columns.map { ((today.used[$0] ?? 0) / (today.sizes[$0] ?? 1)).wholePercent }
+        var rows = [row("today", today), ["  used", "", ""] + cells(today.used), ["  how full", "", ""] + shares]
+        for case (let name, let purchase?) in outlook(of: advice) { rows.append(row(name, purchase)) }
+        return (["", "machines", "nodes"] + Resource.forSale.map(\.rawValue) + ["thread"], rows)
+    }
+
+    private func outlook(of advice: Advice) -> [(name: String, purchase: Advice.Purchase?)] {
+        let year = WallTime(milliseconds: requirements.date).year + requirements.years
+        let later = requirements.growth > 0 ? [("in \(year)", advice.later)] : []
+        return [("with \((check?.margin ?? 0).wholePercent) error", advice.atWorst)] + later
+    }
+
+    var remarks: [String] {
+        guard let advice else { return [] }
+        var lines = [
+            "More machines do not lift one limit: \(advice.ceiling.text(share: advice.largestShare)). That fills a "
+                + "node's thread \(advice.largestShard.text)."
+        ]
+        if advice.lacksHeadroom { lines.append("That leaves less headroom than is assumed below: try faster cores.") }
+        let beyond = outlook(of: advice).filter { $0.purchase == nil }.map(\.name)
+        if !beyond.isEmpty { lines.append("No number of machines is enough \(beyond.joined(separator: ", or ")).") }
+        if advice.cluster.cities > 1 {
+            lines.append("At today's peak, \(Resource.network.cell(advice.networkBytes)) flow between the cities.")
+        }
+        if let price = requirements.machine.price {
+            let count = advice.cluster.machines + (advice.gateways?.machines ?? 0)
+            let hourly = price * Double(count)
+            let perMillion = hourly / (3_600 * requirements.meanRate) * 1e6
+            lines.append(
+                "The cost of \(count.counted("machine")) is \(Fixed(hourly, 2)) an hour: \(Fixed(perMillion, 3)) a "
+                    + "million payments.")
+        }
+        if hasCarriedPeak == false, hasEnough(for: advice) {
+            lines.append(
+                "The model finds this cluster's nodes enough. If its machines are as large, the model is wrong.")
+        }
+        return lines
     }
 
     /// The capacity of the measured cluster, and the trials that have checked it.
     var findings: [String] {
         guard record.isComplete, !curve.trials.isEmpty else { return [] }
-        var lines = ["Measured on \(record.cluster.nodes.counted("node")). \(curve.text)"]
-        if advice != nil, record.loss == .nothing {
-            lines.append("No loss was measured: that needs a quorum, and on other machines --allow-faults.")
+        var lines = answer.isEmpty ? ["Measured on \(record.cluster.nodes.counted("node")). \(curve.text)"] : []
+        if let gateway = record.gateway {
+            lines.append(
+                "A gateway\(record.isElsewhere ? " on the planner's machine, not the cluster's," : "") took "
+                    + "\(gateway.single.microseconds) of CPU for a single payment, \(gateway.bulk.microseconds) in bulk."
+            )
         }
         guard let probes = check?.probes, !probes.isEmpty else { return lines }
         guard isSLOChecked else {
             return lines + ["Self-check: the capacity was tried only for the SLO of the run, not for this one."]
         }
-        let results = probes.sorted { $0.factor < $1.factor }.map {
+        let results = probes.map {
             "\($0.hasPassed ? "met" : "missed") at \($0.factor.rounded(places: 2).plain)"
         }
-        let predicted = "the predicted \((curve.capacity ?? 0).rate) TPS"
+        let predicted = "the predicted \((record.fittedCurve(record.loss).capacity ?? 0).rate) TPS"
         return lines + ["Self-check: SLO \(results.joined(separator: ", ")) times \(predicted)."]
     }
 
@@ -95,7 +145,10 @@ extension Forecast {
             "\(Fixed(StorageCost.fullLeader * 1e6, 1)) µs more a payment for the leader of a full shard",
             "banks\(record.isElsewhere ? "" : " and distances") take no time",
         ]
-        if requirements.largestDebtor != nil { parts.append("the largest debtor is pinned to a shard of its own") }
+        if advice.gateways != nil { parts.append("banks authorise and read events over the binary protocol") }
+        if requirements.largestDebtor != nil, advice.ceiling == .debtor {
+            parts.append("the largest debtor is pinned to a shard of its own")
+        }
         if advice.cluster.replicas != record.cluster.replicas { parts.append("more followers cost a leader no CPU") }
         return ["Assumed: \(parts.joined(separator: "; "))."]
     }

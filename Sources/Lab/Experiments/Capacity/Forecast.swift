@@ -6,6 +6,8 @@ package struct Forecast: Sendable {
     package struct Summary: Codable, Sendable {
         package let verdict: Verdict
         package let conclusion: [String]
+        /// Whether the cluster in `--dir` has met the SLO at the peak. `nil` = no trial has shown either.
+        package let hasCarriedPeak: Bool?
         package let advice: Advice?
         package let command: String?
         /// The highest TPS of the measured cluster within the SLO, after the loss that was measured.
@@ -35,13 +37,22 @@ package struct Forecast: Sendable {
         do { advice = try advise() } catch { refusal = error }
     }
 
-    /// An advice for another SLO than the measured one is `unknown`, because no trial has checked its capacity.
-    package var verdict: Verdict { refusal?.verdict ?? (isSLOChecked ? .valid : .unknown) }
+    /// An advice is `unknown` if no trial has checked a part of the question: its SLO, the gateways that it asks for, or
+    /// the peak on a running cluster.
+    package var verdict: Verdict {
+        // What the user's own machines have shown counts for more than the model.
+        if hasCarriedPeak == false { return .failed }
+        let lacksGateway = record.gateway == nil && requirements.https ?? 0 > 0
+        let lacksPeak = record.dirOption != nil && hasCarriedPeak == nil
+        return refusal?.verdict ?? (isSLOChecked && !lacksGateway && !lacksPeak ? .valid : .unknown)
+    }
+
     var isSLOChecked: Bool { requirements.slo == record.requirements.slo }
 
     package var summary: Summary {
         Summary(
-            verdict: verdict, conclusion: conclusion, advice: advice, command: command, capacity: curve.capacity,
+            verdict: verdict, conclusion: conclusion, hasCarriedPeak: hasCarriedPeak, advice: advice, command: command,
+            capacity: curve.capacity,
             isLowerBound: curve.isLowerBound, bottleneck: curve.bottleneck, model: model, selfCheck: check,
             worstError: check?.worst.error)
     }
@@ -64,25 +75,15 @@ package struct Forecast: Sendable {
         guard record.cluster.replicas > 1 || requirements.survive ?? .nothing == .nothing else {
             throw NoAdvice(.unknown, "this cluster shows nothing about replication; measure without --dir.")
         }
-        let advice = try Advice(Sizing(record, requirements, model, curve, best: best), error: check.margin)
-        // What the user's own machines have shown counts for more than the model.
-        if hasEnough(for: advice), hasCarriedPeak == false {
-            throw NoAdvice(
-                .failed, "this cluster should carry the peak, but did not; check --machine.",
-                "The model assumes that its machines are as large as --machine says.")
-        }
-        return advice
+        return try Advice(Sizing(record, requirements, model, curve, best: best), error: check.margin)
     }
 
-    /// Whether the measured cluster has met the SLO at today's peak. `nil` = no trial has shown either.
+    /// Whether the running cluster has met the SLO at today's peak. `nil` = no trial has shown either.
     var hasCarriedPeak: Bool? {
+        guard record.dirOption != nil, record.isComplete else { return nil }
         let peak = requirements.highestRate.rounded()
-        let trials = record.trials.filter {
-            $0.loss == curve.loss && ![.uneven, .hotShard, .moreNodes].contains($0.purpose)
-        }
-        let carried = trials.filter(curve.slo.isMet).map(\.rate).max() ?? 0
-        if carried >= peak { return true }
-        return !curve.isLowerBound && trials.contains { $0.rate > carried && $0.rate <= peak } ? false : nil
+        if curve.best?.rate ?? 0 >= peak { return true }
+        return !curve.isLowerBound && curve.end?.rate ?? .infinity <= peak ? false : nil
     }
 
     /// Whether the advice is for the running cluster, which can gain nodes, but neither shards nor replicas.

@@ -2,12 +2,13 @@ import SuanpanClearingModel
 import SuanpanReports
 import SuanpanText
 
-/// The report of `suanpan plan`: one HTML file with the curve, the advice, the self-check and every trial.
+/// The report of `suanpan plan`: one HTML file with the advice, the curve, the self-check and every trial.
 package enum PlanPage {
     package static func html(_ record: PlanRecord, _ requirements: PlanRequirements) -> String {
         let forecast = Forecast(record, requirements)
         let command: Markup = forecast.command.map { "<code class='command'>\($0)</code>\n" } ?? ""
         let check: Markup = forecast.check.map { table($0.table.header, $0.table.rows) } ?? ""
+        let sizes: Markup = forecast.sizes.map { table($0.header, $0.rows) } ?? ""
         let trials = record.trials.map {
             [$0.purpose.isCheck ? "self-check" : "measurement"] + $0.cells(requirements.slo)
         }
@@ -15,9 +16,11 @@ package enum PlanPage {
         let begun = ["begun", WallTime(milliseconds: record.requirements.date).minute]
         let body: Markup = """
             <h1>Capacity plan</h1>
-            \(curves(record, requirements.slo))<h2>Advice</h2>
+            <h2>Advice</h2>
             \(Page.paragraphs(forecast.conclusion.prefix(1), look: "lead"))\
-            \(Page.paragraphs(forecast.conclusion.dropFirst() + forecast.assumptions))\(command)<h2>Self-check</h2>
+            \(Page.paragraphs((forecast.answer + forecast.needs).dropFirst()))\(sizes)\
+            \(Page.paragraphs(forecast.remarks + forecast.assumptions))\(command)\
+            \(curves(record, requirements.slo))<h2>Self-check</h2>
             \(Page.paragraphs(forecast.findings))\(check)<h2>Model</h2>
             \(table([], record.figures.map { [$0.name, $0.text($0.value)] }))<h2>All trials</h2>
             \(table(["part"] + Trial.columns, trials))<h2>Conditions</h2>

@@ -23,6 +23,8 @@ package struct PlanRecord: Codable, Hashable, Sendable {
     package var trials: [Trial] = []
     /// `nil` = the trials have stored too few payments to measure it.
     package var index: StorageCost.Index?
+    /// Measured on the machine of the load. `nil` = no gateway was measured.
+    package var gateway: GatewayCost?
     /// Whether the run has ended by itself.
     package var isComplete = false
 
@@ -40,6 +42,16 @@ package struct PlanRecord: Codable, Hashable, Sendable {
         Curve(trials, loss: loss, slo ?? requirements.slo)
     }
 
+    /// The curve without the trials that check it. Its capacity is the prediction.
+    package func fittedCurve(_ loss: Trial.Loss) -> Curve {
+        Curve(trials.filter { $0.purpose == .curve }, loss: loss, requirements.slo)
+    }
+
+    /// Release 0.1 stored a machine even if nobody had named one.
+    mutating func forgetUnnamedMachine() {
+        if !command.contains("--machine") { requirements.machine = .init() }
+    }
+
     /// What two plans are compared by.
     var figures: [RunFigure] {
         let model = CostModel(self)
@@ -47,13 +59,17 @@ package struct PlanRecord: Codable, Hashable, Sendable {
             RunFigure("capacity, \(loss.name)", curve(loss).capacity, .high) { $0.rate }
         }
         let costs = [
-            RunFigure("CPU a round", model?.cores.perRound) { "\(Readable.whole($0 * 1e6)) µs" },
+            RunFigure("CPU a round", model?.cores.perRound) { $0.microseconds },
             RunFigure("CPU a payment and replica", model?.cores.perReplica) { "\(Fixed($0 * 1e6, 1)) µs" },
             RunFigure("more for the leader", model?.cores.perLeader) { "\(Fixed($0 * 1e6, 1)) µs" },
             RunFigure("log a payment and replica", model?.logBytes.perReplica) { "\($0.short) bytes" },
             RunFigure("network a payment and follower", model?.peerBytes.perLeader) { "\($0.short) bytes" },
             RunFigure("sorted runs a payment", index?.diskBytes) { "\($0.short) bytes" },
             RunFigure("memory a payment", index?.memoryBytes) { "\($0.short) bytes" },
+            RunFigure("gateway's CPU a single payment", gateway?.single) { $0.microseconds },
+            RunFigure("gateway's CPU a payment in bulk", gateway?.bulk) { $0.microseconds },
+            RunFigure("message store a payment", gateway?.messageBytes) { "\($0.short) bytes" },
+            RunFigure("gateway's events a payment", gateway?.eventBytes) { "\($0.short) bytes" },
         ]
         return (rates + costs).compactMap { $0 }
     }

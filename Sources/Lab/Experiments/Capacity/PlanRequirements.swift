@@ -13,13 +13,25 @@ package struct PlanRequirements: Codable, Hashable, Sendable {
     }
 
     /// A machine that somebody can buy. Its cores and its disk are as fast as the measured ones.
+    ///
+    /// A size of `nil` = as much as is needed.
     package struct Machine: Codable, Hashable, Sendable {
-        package var cores = 8
-        package var memoryBytes = 64e9
-        package var diskBytes = 16e12
+        package var cores: Int?
+        package var memoryBytes: Double?
+        package var diskBytes: Double?
+        /// Per second, in each direction.
+        package var networkBits: Double?
         /// The price of one machine for an hour. `nil` = not given.
         package var price: Double?
         package init() {}
+
+        var sizes: [Resource: Double] {
+            let all: [Resource: Double?] = [
+                .cores: cores.map { Double($0) }, .memory: memoryBytes, .disk: diskBytes,
+                .network: networkBits.map { $0 / 8 },
+            ]
+            return all.compactMapValues { $0 }
+        }
     }
 
     package var slo = ServiceLevelObjective()
@@ -39,6 +51,10 @@ package struct PlanRequirements: Codable, Hashable, Sendable {
     /// `nil` = as much as the replicas allow, but at most a city.
     package var survive: Survival?
     package var machine = Machine()
+    /// The share of all payments that come over HTTPS. `nil` = a tenth.
+    package var https: Double?
+    /// The share of those that come in bulk requests. `nil` = none.
+    package var bulk: Double?
     /// Closed business days whose payments are kept.
     package var retainedDays = Limits.usualRetainedDays
 
@@ -47,6 +63,8 @@ package struct PlanRequirements: Codable, Hashable, Sendable {
     /// Today's TPS in the busiest hour of the year, and over a whole day.
     var highestRate: Double { peak * events }
     var meanRate: Double { average ?? peak / 4 }
+    var httpsShare: Double { https ?? 0.1 }
+    var bulkShare: Double { bulk ?? 0 }
 }
 
 extension PlanRequirements.Survival {

@@ -19,13 +19,13 @@ package protocol TrialCluster: AnyObject {
 ///
 /// ```
 /// maximum rate ──▶ curve ──▶ uneven loads, hot shard ──▶ a city is lost: curve
-///              ──▶ another rate, 0.8 and 1.25 × capacity ──▶ twice as many nodes
+///              ──▶ another rate, 0.8 and 1.25 × capacity ──▶ the peak, or twice as many nodes
 /// ```
 package final class PlanRun {
     /// The rates of a curve, as multiples of the maximum rate.
     private static let steps = [0.2, 0.4, 0.6, 0.8, 1.0]
-    /// A run has about twenty trials, with their warm-ups and the starts of clusters between them.
-    private static let trialsPerBudget = 30.0
+    /// A run has about 25 trials, two of them of a gateway, with their warm-ups and the starts of clusters between them.
+    static let trialsPerBudget = 36.0
 
     /// After an error or an interruption, this has what is known so far.
     package private(set) var record: PlanRecord
@@ -59,6 +59,7 @@ package final class PlanRun {
             if let capacity = loss == .nothing ? whole : try await measureCurve(loss, around: maximum) {
                 log("[4/4] the self-check: runs that the model has not seen")
                 try await check(capacity)
+                try await tryPeak(on: record.curve(loss))
                 // More nodes on the same cores leave less for each.
                 try await run(try await cluster.doubleNodes() ? .moreNodes : .otherRate, at: 0.45 * whole)
             }
@@ -77,31 +78,51 @@ package final class PlanRun {
         for step in Self.steps { try await run(.curve, at: step * maximum) }
         // Further trials find the end of the curve, or narrow it down.
         for _ in 0..<4 {
+            if Self.nextRate(on: record.curve(loss)) == nil { try await repeatEnd(loss) }
             guard let rate = Self.nextRate(on: record.curve(loss)) else { break }
             try await run(.curve, at: rate)
         }
+        try await repeatEnd(loss)
         log(record.curve(loss).text)
         return record.curve(loss).capacity
+    }
+
+    /// One stall can spoil a trial. So a curve ends only at a rate that has missed the SLO twice.
+    private func repeatEnd(_ loss: Trial.Loss) async throws {
+        while case let curve = record.curve(loss), let end = curve.end,
+            curve.trials.count(where: { $0.rate == end.rate }) == 1
+        {
+            try await run(.curve, at: end.rate)
+        }
     }
 
     private static func nextRate(on curve: Curve) -> Double? {
         guard let best = curve.best else { return curve.end.map { $0.rate / 2 } }
         guard let end = curve.end else { return 1.25 * best.rate }
-        // If nothing was full, a single stall may have spoilt the trial.
-        if curve.bottleneck == .latency, curve.trials.count(where: { $0.rate == end.rate }) == 1 { return end.rate }
         return end.rate > 1.2 * best.rate ? curve.capacity : nil
     }
 
     private func check(_ capacity: Double) async throws {
         let factor = SelfCheck.probeFactor
         try await run(.otherRate, at: 0.7 * capacity)
-        // A miss says only that the prediction is too high. A second trial finds out whether it is useless.
-        if try await !run(.belowCapacity, at: capacity / factor) {
-            try await run(.belowCapacity, at: capacity / factor / factor)
+        // A miss says only that the prediction is too high. A lower rate finds out whether it is useless.
+        if try await !passes(.belowCapacity, at: capacity / factor) {
+            try await passes(.belowCapacity, at: capacity / factor / factor)
         }
         try await run(.aboveCapacity, at: capacity * factor)
-        let peak = record.requirements.highestRate
-        if record.dirOption != nil, peak < capacity * factor { try await run(.peak, at: peak) }
+    }
+
+    /// Sends the required peak to a running cluster, unless that has failed at a far lower rate.
+    private func tryPeak(on curve: Curve) async throws {
+        let peak = record.requirements.highestRate.rounded()
+        let reach = curve.end.map { SelfCheck.probeFactor * $0.rate } ?? 2 * (curve.best?.rate ?? 0)
+        if record.dirOption != nil, peak < reach { try await passes(.peak, at: peak) }
+    }
+
+    /// Runs a trial, and repeats it if it misses the SLO.
+    @discardableResult
+    private func passes(_ purpose: Trial.Purpose, at rate: Double) async throws -> Bool {
+        try await run(purpose, at: rate) ? true : run(purpose, at: rate)
     }
 
     /// Returns whether the trial has met the SLO.

@@ -11,9 +11,6 @@ import SuanpanWorkspace
 
 /// The real processes on which a plan runs its trials: clusters of its own, or one that runs already.
 package final class PlanStage: TrialCluster {
-    /// More bytes than a payment takes on the disk of one replica.
-    private static let roomPerPayment = 450.0
-
     private let workspace: Workspace
     private let log: Testbed.Log
     /// The cluster and the load of every trial. It has no banks, because the stage's banks serve all trials.
@@ -31,14 +28,31 @@ package final class PlanStage: TrialCluster {
     /// fault stays behind. The files of a cluster stay only if it has failed, because its logs say why.
     ///
     /// - Parameters:
-    ///   - workspace: has the running cluster, if the record has a `dirOption`. Otherwise new clusters are made there.
+    ///   - running: the workspace of the running cluster, if the record has a `dirOption`.
+    ///   - scratch: where new clusters are made.
     ///   - budget: about how many seconds the whole run takes.
     package static func measure(
+        _ record: PlanRecord, running: Workspace?, scratch: Workspace, budget: Double, log: @escaping Testbed.Log
+    ) async throws -> (record: PlanRecord, failure: (any Error)?) {
+        var (result, failure) = try await measureNodes(record, in: running ?? scratch, budget: budget, log: log)
+        guard failure == nil, record.requirements.httpsShare > 0 else { return (result, failure) }
+        log("measuring a gateway on this machine, with single and bulk requests")
+        do {
+            result.gateway = try await .measure(in: scratch, seconds: budget / PlanRun.trialsPerBudget)
+        } catch {
+            // The advice for the nodes does not depend on it.
+            if Task.isShuttingDownGracefully { return (result, Failure.interrupted) }
+            log("no gateway was measured: \(error)")
+        }
+        return (result, nil)
+    }
+
+    private static func measureNodes(
         _ record: PlanRecord, in workspace: Workspace, budget: Double, log: @escaping Testbed.Log
     ) async throws -> (record: PlanRecord, failure: (any Error)?) {
         if record.dirOption != nil, workspace.admin.processes == nil, try workspace.supervision() == nil {
             return try await Supervisor.visit(workspace) { _ in
-                try await measure(record, in: workspace, budget: budget, log: log)
+                try await measureNodes(record, in: workspace, budget: budget, log: log)
             }
         }
         let stage = try await PlanStage(for: record, in: workspace, log: log)
@@ -143,7 +157,9 @@ package final class PlanStage: TrialCluster {
         scenario.load.warmUp = seconds / 6
         scenario.load.connections = 4 * testbed.topology.nodes.count
         // Hardly any machine takes half a million single payments a second.
-        try await makeRoom(for: (rate ?? 5e5) * (seconds + scenario.load.warmUp))
+        let logBytes = StorageCost.Log().bytes(at: rate ?? 5e5) * (seconds + scenario.load.warmUp)
+        // Sorted runs and checkpoints take less than the rest of this.
+        try await makeRoom(for: 1.8 * logBytes)
         var experiment = Experiment(scenario, on: testbed)
         experiment.stopsTestbed = false
         experiment.heals = false
@@ -214,7 +230,7 @@ package final class PlanStage: TrialCluster {
         try await cancelWhenGracefulShutdown { [testbed] in try await testbed.supervisor.awaitLeaders() }
     }
 
-    /// Makes sure that the disks have room for so many payments. The plan's own cluster is emptied for that.
+    /// Makes sure that there is room for so many bytes of each replica. The plan's own cluster is emptied for that.
     private func makeRoom(for count: Double) async throws {
         if testbed.isOwn, payments > 0, try await shortage(for: count) != nil { try await renew() }
         if let shortage = try await shortage(for: count) { throw shortage }
@@ -222,7 +238,7 @@ package final class PlanStage: TrialCluster {
 
     private func shortage(for count: Double) async throws -> Failure? {
         let copies = testbed.isElsewhere ? 1 : testbed.topology.placements[0].nodes.count
-        let needed = count * Double(copies) * Self.roomPerPayment + 2 * StorageCost.reserve
+        let needed = count * Double(copies) + 2 * StorageCost.reserve
         let free =
             testbed.isElsewhere
             ? try await testbed.status().nodes.compactMap(\.freeBytes).min().map { Double($0) }

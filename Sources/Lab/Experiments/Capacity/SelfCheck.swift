@@ -25,7 +25,7 @@ package struct SelfCheck: Codable, Hashable, Sendable {
         }
     }
 
-    /// A trial near the predicted capacity.
+    /// A trial near the predicted capacity, with its repetition.
     package struct Probe: Codable, Hashable, Sendable {
         /// The rate, as a multiple of the predicted capacity.
         package let factor: Double
@@ -60,9 +60,10 @@ package struct SelfCheck: Codable, Hashable, Sendable {
                 name: trial.name, rate: trial.rate, cores: busiest(\.cores), loop: busiest(\.loop),
                 logBytes: perPayment(\.logBytes), peerBytes: perPayment(\.peerBytes))
         }
-        let curve = record.curve(record.loss)
-        probes = record.trials.filter { [.belowCapacity, .aboveCapacity].contains($0.purpose) }.compactMap { trial in
-            curve.capacity.map { Probe(factor: trial.rate / $0, hasPassed: curve.slo.isMet(in: trial)) }
+        let curve = record.fittedCurve(record.loss)
+        let tried = record.trials.filter { [.belowCapacity, .aboveCapacity].contains($0.purpose) }
+        probes = Dictionary(grouping: tried, by: \.rate).sorted { $0.key < $1.key }.compactMap { rate, trials in
+            curve.capacity.map { Probe(factor: rate / $0, hasPassed: trials.contains(where: curve.slo.isMet)) }
         }
     }
 

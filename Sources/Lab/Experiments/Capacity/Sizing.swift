@@ -8,17 +8,26 @@ struct Sizing {
     /// A cluster, the growth that it takes, and what runs out then.
     struct Option {
         let cluster: ClusterShape
+        /// What the nodes of a machine can have to do, for each machine and loss.
+        let loads: Set<[NodeWork]>
         let growth: Double
-        let resource: Advice.Resource
         /// The most growth for which this cluster is advised. It is above `growth` if only the thread of the largest
         /// shard lacks headroom there, because no other cluster would have more.
         let advisable: Double
         /// What runs out at `advisable`.
-        let lastResource: Advice.Resource
+        let lastResource: Resource
     }
 
-    /// Event loops, cores, memory and disks are planned to be used up to this share.
+    /// Event loops, cores, memory, disks and networks are planned to be used up to this share.
     static let usable = 0.8
+    /// A growth that is found may be too low by this factor.
+    private static let precision = 1.001
+    /// The bytes that a leader sends to clients for a payment: an authorisation request, two notifications and the
+    /// replies, each at most a record with its decision. It receives less.
+    private static let clientBytes = 4.0 * 160
+    /// The bytes per second of a node's heartbeats and of the headers of small rounds, as measured with 12 shards. They
+    /// matter only at low rates, which the model is not fitted to.
+    private static let chatter = 700e3
 
     let record: PlanRecord
     let requirements: PlanRequirements
@@ -28,11 +37,10 @@ struct Sizing {
     private(set) var base: ClusterShape
     /// The share of all payments that each shard decides.
     private(set) var shares: [Double]
-    /// Whether the busiest shard is the largest debtor's. Otherwise more shards would relieve it.
-    let hasEnoughShards: Bool
-    /// The cores that an event loop can use within the SLO, and the bytes per second that a machine's log can take.
-    private var mostLoop = 1.0
-    private var mostLogBytes = Double.infinity
+    let ceiling: Advice.Ceiling
+    /// What is known of a machine: `--machine`, the cores that an event loop can use within the SLO, and the bytes per
+    /// second that the disk has taken. Of all else, it has as much as it needs.
+    private var sizes: [Resource: Double]
     private let residentBytes: Double
     /// Rounds per second. A busy node needs the fewest with which a trial has met the SLO. A node with time to spare
     /// makes more, and each one pads the log to a whole block.
@@ -56,24 +64,31 @@ struct Sizing {
         }
         // Shards never split. So a new cluster gets enough of them that none is busier than the largest debtor's.
         let largest = requirements.largestDebtor ?? Population.generate().largest[0].share
+        // With this many, each node of the largest cluster has one replica. More would not lessen its share.
+        let mostShards = Limits.maximumNodes / base.replicas
         if record.dirOption == nil || base != record.cluster {
-            base.shards = max(base.shards, min(Int((1 / largest).rounded(.up)), Limits.maximumNodes / base.replicas))
+            base.shards = max(base.shards, min(Int((1 / largest).rounded(.up)), mostShards))
         }
-        hasEnoughShards = largest * Double(base.shards) >= 1
+        let isDebtor = largest * Double(min(base.shards, mostShards)) >= 1
+        ceiling = isDebtor ? .debtor : base.shards < mostShards ? .shards : .nodes
         if requirements.largestDebtor != nil || base.shards != shares.count {
             let first = max(largest, 1 / Double(base.shards))
             shares = [first] + Array(repeating: (1 - first) / Double(base.shards - 1), count: base.shards - 1)
         }
         let carried = best.nodes.map(\.use)
-        if [.loop, .latency].contains(curve.bottleneck) { mostLoop = min(1, carried.map(\.loop).max() ?? 1) }
+        sizes = requirements.machine.sizes
+        sizes[.loop] = [.loop, .latency].contains(curve.bottleneck) ? min(1, carried.map(\.loop).max() ?? 1) : 1
         if curve.bottleneck == .disk {
             let nodesOnDisk = record.isElsewhere ? record.cluster.nodesPerMachine : carried.count
-            mostLogBytes = carried.map(\.logBytes).sorted().suffix(nodesOnDisk).reduce(0, +)
+            sizes[.diskSpeed] = carried.map(\.logBytes).sorted().suffix(nodesOnDisk).reduce(0, +)
         }
     }
 
+    /// The least share of all payments that the busiest node can have.
+    var largestShare: Double { shares.reduce(1 / Double(Limits.maximumNodes / base.replicas), max) }
+
     /// A node that leads the largest shard, and has no other.
-    private var largestShard: [NodeWork] { [NodeWork(led: shares.max() ?? 1)] }
+    private var largestShard: [NodeWork] { [NodeWork(led: largestShare)] }
 
     /// The growth at the end of the planned years.
     var plannedGrowth: Double { pow(1 + requirements.growth, Double(requirements.years)) }
@@ -84,19 +99,50 @@ struct Sizing {
         let mostNodes = min(Limits.maximumNodes, (base.shards + 1) * base.replicas + base.cities - 1)
         return stride(from: base.cities, through: mostNodes, by: base.cities).flatMap { machines in
             // Few nodes fill a core, and all together are checked against the cores of their machine.
-            let counts = 1...min(2 * requirements.machine.cores, mostNodes / machines)
+            let counts = 1...min(2 * (requirements.machine.cores ?? mostNodes), mostNodes / machines)
             return counts.compactMap { option(machines: machines, nodesOnEach: $0) }
         }
     }
 
     /// The growth at which the largest shard alone fills an event loop. No machine has a larger one.
-    var largestShardGrowth: Double { growth(until: .loop, of: largestShard, reaches: 1) }
+    var largestShardGrowth: Double { growth(until: .loop, of: largestShard, reaches: sizes[.loop] ?? 1) }
 
     /// The bytes per second between all nodes at today's peak. With a replica in each city, they cross cities.
     var networkBytes: Double {
         let rate = requirements.highestRate
         let replicas = Double(base.replicas)
-        return model.peerBytes.of(rounds: replicas * neededRounds, held: replicas * rate, led: (replicas - 1) * rate)
+        return model.peerBytes.of(rounds: 0, held: replicas * rate, led: (replicas - 1) * rate) + replicas
+            * Self.chatter
+    }
+
+    func purchase(_ option: Option, for growth: Double) -> Advice.Purchase {
+        var used: [Resource: Double] = [:]
+        var sizes = sizes
+        for resource in Resource.allCases {
+            let most = option.loads.map { use(of: resource, by: $0, growth: growth) }.max() ?? 0
+            used[resource] = most
+            if sizes[resource] == nil, Resource.forSale.contains(resource) {
+                sizes[resource] = resource.size(for: most)
+            }
+        }
+        return .init(cluster: option.cluster, sizes: sizes, used: used)
+    }
+
+    /// The sizes that a cluster needs today, where `--machine` has too little.
+    func lacking(in option: Option) -> [Resource: Double] {
+        purchase(option, for: 1).used.reduce(into: [:]) { lacking, used in
+            guard let size = requirements.machine.sizes[used.key], Self.precision * used.value > Self.usable * size
+            else { return }
+            lacking[used.key] = used.key.size(for: Self.precision * used.value)
+        }
+    }
+
+    /// The growth at which each resource runs out of headroom, the earliest first.
+    func ends(of loads: Set<[NodeWork]>, sizes: [Resource: Double]) -> [(resource: Resource, growth: Double)] {
+        Resource.allCases.map { resource -> (resource: Resource, growth: Double) in
+            guard let size = sizes[resource] else { return (resource, .infinity) }
+            return (resource, loads.map { growth(until: resource, of: $0, reaches: Self.usable * size) }.min() ?? 0)
+        }.sorted { $0.growth < $1.growth }
     }
 
     private func option(machines: Int, nodesOnEach: Int) -> Option? {
@@ -106,16 +152,13 @@ struct Sizing {
         guard let topology = cluster.topology else { return nil }
         let groups = Dictionary(grouping: topology.nodes, by: \.machineName).values
         let loads = Set(groups.flatMap { workAfterEachLoss(of: $0, in: topology) })
-        let ends = Advice.Resource.allCases.map { resource in
-            (resource: resource, growth: loads.map { growth(until: resource, of: $0) }.min() ?? 0)
-        }.sorted { $0.growth < $1.growth }
-        let isBestPossible = ends[0].resource == .loop && ends[0].growth >= growth(until: .loop, of: largestShard)
+        let ends = ends(of: loads, sizes: sizes)
+        let bestPossible = growth(until: .loop, of: largestShard, reaches: Self.usable * (sizes[.loop] ?? 1))
         var last = ends[0]
-        if isBestPossible { last.growth = largestShardGrowth }
+        if last.resource == .loop, last.growth >= bestPossible { last.growth = max(last.growth, largestShardGrowth) }
         if ends[1].growth < last.growth { last = ends[1] }
         return Option(
-            cluster: cluster, growth: ends[0].growth, resource: ends[0].resource,
-            advisable: last.growth, lastResource: last.resource)
+            cluster: cluster, loads: loads, growth: ends[0].growth, advisable: last.growth, lastResource: last.resource)
     }
 
     /// The shares of all payments that the nodes of a machine have, if they win every election after a loss.
@@ -147,23 +190,21 @@ struct Sizing {
         }
     }
 
-    /// The growth at which the utilisation of a machine's resource reaches a limit, found by bisection.
+    /// The growth at which the use of a machine's resource reaches a limit, found by bisection.
     ///
     /// - Parameter nodes: the shares of all payments that the machine's nodes lead and follow.
-    private func growth(until resource: Advice.Resource, of nodes: [NodeWork], reaches limit: Double = usable) -> Double
-    {
+    private func growth(until resource: Resource, of nodes: [NodeWork], reaches limit: Double) -> Double {
         var fits = 1e-9
         var exceeds = 1e9
-        while exceeds > 1.001 * fits {
+        while exceeds > Self.precision * fits {
             let growth = (fits * exceeds).squareRoot()
-            if utilisation(resource, nodes, growth: growth) <= limit { fits = growth } else { exceeds = growth }
+            if use(of: resource, by: nodes, growth: growth) <= limit { fits = growth } else { exceeds = growth }
         }
         return fits
     }
 
-    /// The share of a resource that the nodes of one machine take.
-    private func utilisation(_ resource: Advice.Resource, _ nodes: [NodeWork], growth: Double) -> Double {
-        let machine = requirements.machine
+    /// How much of a resource the nodes of one machine take.
+    private func use(of resource: Resource, by nodes: [NodeWork], growth: Double) -> Double {
         let index = record.index ?? .byFormat
         let peak = growth * requirements.highestRate
         let mean = growth * requirements.meanRate
@@ -171,26 +212,28 @@ struct Sizing {
         let refunds = mean * 86_400 * StorageCost.refunds * Double(Limits.refundDays)
         func sum(_ part: (NodeWork) -> Double) -> Double { nodes.reduce(0) { $0 + part($1) } }
         func ids(days: Int) -> Double { sum { $0.held * mean * 86_400 * Double(days) + StorageCost.merge } }
-        func logBytes(at rate: Double, rounds: Double) -> Double {
-            // A payment causes at most three rounds: for itself, its authorisation, and its credit.
-            sum { model.logBytes.of(rounds: min(rounds, 3 * $0.held * rate), held: $0.held * rate) }
-        }
         func cores(_ cost: CostModel.Cost, _ node: NodeWork) -> Double {
             let whenFull = node.led * StorageCost.fullLeader + node.followed * StorageCost.fullFollower
             return cost.of(rounds: neededRounds, held: node.held * peak, led: node.led * peak) + whenFull * peak
         }
         switch resource {
-        case .loop: return (nodes.map { cores(model.loop, $0) }.max() ?? 0) / mostLoop
-        case .cores: return sum { cores(model.cores, $0) } / Double(machine.cores)
-        case .diskSpeed: return logBytes(at: peak, rounds: neededRounds) / mostLogBytes
+        case .loop: return nodes.map { cores(model.loop, $0) }.max() ?? 0
+        case .cores: return sum { cores(model.cores, $0) }
+        case .diskSpeed: return sum { model.logBytes.of(rounds: neededRounds, held: $0.held * peak) }
+        case .network:
+            // Each led payment goes to all followers, because a lost city returns. The busier direction counts.
+            let copies = max(sum(\.led) * Double(base.replicas - 1), sum(\.followed))
+            let peers = model.peerBytes.of(rounds: 0, held: sum(\.held) * peak, led: copies * peak)
+            return peers + sum { Self.chatter + $0.led * peak * Self.clientBytes }
         case .memory:
             let filters = ids(days: StorageCost.openDays) * index.memoryBytes + refunds * StorageCost.filter
-            return (Double(nodes.count) * residentBytes + filters) / machine.memoryBytes
+            return Double(nodes.count) * residentBytes + filters
         case .disk:
             let days = requirements.retainedDays + StorageCost.openDays
-            let log = logBytes(at: mean, rounds: mostRounds) * 86_400 * Double(days)
+            let cost = StorageCost.Log(perPayment: model.logBytes.perReplica, measuredWrites: mostRounds)
+            let log = sum { cost.bytes(at: $0.held * mean) } * 86_400 * Double(days)
             let runs = ids(days: days) * index.diskBytes + refunds * StorageCost.refundRow
-            return (Double(nodes.count) * StorageCost.reserve + log + runs) / machine.diskBytes
+            return Double(nodes.count) * StorageCost.reserve + log + runs
         }
     }
 }

@@ -12,6 +12,31 @@ package enum StorageCost {
         static let byFormat = Index(diskBytes: 4_096 / 255 * 8 / 7 + filter + 2, memoryBytes: filter)
     }
 
+    /// What a node appends to its log. Each write is padded to whole blocks, so at low rates the log is mostly padding.
+    /// docs/operating/capacity-planning.md compares this formula with real nodes.
+    package struct Log: Sendable {
+        /// The headers and the padding of a write that has more than one block.
+        package static let perWrite = 3_000.0
+        /// A lone payment causes about so many writes: for itself, its authorisation, its credit, and closing marks.
+        package static let writesPerPayment = 5.0
+        package let perPayment: Double
+        /// The writes per second that a node approaches as more and more payments share each write.
+        package let mostWrites: Double
+
+        /// - Parameter measuredWrites: the most writes per second in a trial. A node on a full machine makes fewer
+        ///   than it would on its own, so this can only raise the estimate.
+        package init(perPayment: Double = 240, measuredWrites: Double = 0) {
+            self.perPayment = perPayment
+            mostWrites = max(650, measuredWrites)
+        }
+
+        /// The bytes per second of a node whose shards have this TPS together.
+        package func bytes(at rate: Double) -> Double {
+            let writes = mostWrites * rate / (rate + mostWrites / Self.writesPerPayment)
+            return max(Double(Limits.batchAlignment) * writes, perPayment * rate + Self.perWrite * writes)
+        }
+    }
+
     /// The CPU seconds that a payment costs more on a node with a billion payments than on an empty one. Both figures
     /// are from docs/internals/decisions/0034-runs.md. A follower only merges sorted runs, as with ascending
     /// ids. A leader also probes every filter, because ids that a gateway derives from references are random.

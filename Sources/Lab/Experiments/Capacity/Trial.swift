@@ -29,6 +29,8 @@ package struct Trial: Codable, Hashable, Sendable {
 
         /// The largest bank's share of what all banks pay. `nil` = as usual.
         var largestBank: Double? { self == .hotShard ? 1 : self == .uneven ? 0.7 : nil }
+        /// Whether the trial has the cluster and the load of a curve.
+        var isUsual: Bool { largestBank == nil && self != .moreNodes }
         var isCheck: Bool { self != .curve && self != .uneven }
     }
 

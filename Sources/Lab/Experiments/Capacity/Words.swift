@@ -18,6 +18,9 @@ extension Double {
     var percent: String { "\((self * 100).rounded(places: 2).plain)%" }
     var wholePercent: String { rounded(places: 2).percent }
 
+    /// Seconds as `490 µs`.
+    var microseconds: String { "\(Readable.whole(self * 1e6)) µs" }
+
     /// Bytes as `49 GB` or `9.5 TB`.
     var bytes: String {
         let (value, unit) = self < 1e12 ? (self / 1e9, "GB") : (self / 1e12, "TB")

@@ -87,6 +87,16 @@ actor GatewayLoad {
 
     /// Admits the banks, and lets them pay.
     func start(rate: Int) async throws {
+        try await connect()
+        for bank in Self.banks { watchers.append(Task { try await follow(bank) }) }
+        watchers.append(Task { try await watchProcesses() })
+        senders = Task { try await send(rate: rate) }
+        // The gateways take a moment to connect for the new banks, which is no outage.
+        try await waitUntil(for: .seconds(15)) { isSteady }
+    }
+
+    /// Admits the banks, and makes their clients.
+    func connect() async throws {
         // With 5 s for a response, a reservation outlasts the kill of a gateway.
         let banks = Self.banks.map {
             Participant(
@@ -105,12 +115,7 @@ actor GatewayLoad {
             clients[bank] = ports.map {
                 .init(host: "127.0.0.1", port: $0, credentials: credentials, bodyBytes: 1 << 30)
             }
-            watchers.append(Task { try await follow(bank) })
         }
-        watchers.append(Task { try await watchProcesses() })
-        senders = Task { try await send(rate: rate) }
-        // The gateways take a moment to connect for the new banks, which is no outage.
-        try await waitUntil(for: .seconds(15)) { isSteady }
     }
 
     /// Whether payments are served, and none of the last two seconds has waited long enough for an outage.
@@ -190,11 +195,15 @@ actor GatewayLoad {
         try await submit(payment, at: number / 4)
     }
 
+    func nextID(of debtor: ParticipantID) -> String {
+        dayCount += 1
+        return "\(debtor)-\(debtor)-\(day.compactText)-order-\(dayCount)"
+    }
+
     private func order(
         _ resource: String, from debtor: ParticipantID, to creditor: ParticipantID, amount: UInt64, _ fields: String
     ) -> Order {
-        dayCount += 1
-        let id = "\(debtor)-\(debtor)-\(day.compactText)-order-\(dayCount)"
+        let id = nextID(of: debtor)
         let body = #"{"amount":"\#(amount)","currency":"CNY","text":"Invoice \#(dayCount)",\#(fields)}"#
         books.payments[id] = .init(debtor: debtor, creditor: creditor, amount: amount)
         orders.append(Order(sender: debtor, day: day, id: id, path: "/v1/\(resource)/\(id)", body: body))

@@ -5,6 +5,13 @@ import SuanpanText
 /// The file in which runs are kept: `run.json` of a chaos run, the cases that `suanpan bench --json` prints, or a plan.
 package struct RunFile: Codable, Sendable {
     private struct Head: Decodable { var version: Int }
+    /// The file without its forecast, whose fields differ between releases.
+    private struct Measurements: Decodable {
+        var version: Int
+        var runs: [RunRecord]
+        var storage: [StorageRecord]?
+        var plan: PlanRecord?
+    }
     private static let currentVersion = 5
 
     private var version = currentVersion
@@ -32,10 +39,12 @@ package struct RunFile: Codable, Sendable {
                 "\(file) has version \(head.version), and this program reads version \(Self.currentVersion): use the "
                     + "program that made it")
         }
-        guard let read = try? JSON.decode(Self.self, from: bytes), !read.runs.isEmpty || read.plan != nil else {
+        guard let read = try? JSON.decode(Measurements.self, from: bytes), !read.runs.isEmpty || read.plan != nil else {
             throw .configuration("\(file) has no runs, or is damaged: name \(makers)")
         }
-        self = read
+        self.init(runs: read.runs, plan: read.plan)
+        storage = read.storage
+        plan?.forgetUnnamedMachine()
     }
 
     package var verdict: Verdict { .worst(of: runs.map { Evaluation($0).verdict } + (storage ?? []).map(\.verdict)) }

@@ -1,0 +1,57 @@
+import SuanpanText
+
+/// What can run out on a machine when payments grow. Amounts are in cores, bytes, or bytes per second.
+package enum Resource: String, CaseIterable, Codable, CodingKeyRepresentable, Sendable {
+    case loop, cores, memory, disk, network, diskSpeed
+
+    /// Those of which a buyer chooses the size. The others are as measured.
+    static let forSale = [cores, memory, disk, network]
+
+    var name: String {
+        switch self {
+        case .loop: "a node's thread"
+        case .cores: "CPU"
+        case .memory: "memory"
+        case .disk: "disk space"
+        case .network: "the network"
+        case .diskSpeed: "the disk's speed"
+        }
+    }
+
+    /// An amount in a table.
+    func cell(_ amount: Double) -> String {
+        switch self {
+        case .loop, .cores: amount.rounded(places: amount < 1 ? 2 : 1).plain
+        case .memory, .disk: amount.bytes
+        case .network: "\((amount * 8 / 1e6).rate) Mbit/s"
+        case .diskSpeed: "\((amount / 1e6).rate) MB/s"
+        }
+    }
+
+    /// An amount in a sentence.
+    func text(_ amount: Double) -> String {
+        self == .cores ? Int(amount).counted("core") : "\(cell(amount)) of \(rawValue)"
+    }
+
+    /// The smallest usual size that holds this amount with headroom.
+    func size(for amount: Double) -> Double {
+        let (steps, base): ([Double], Double) =
+            self == .cores || self == .memory ? ([1, 1.5], 2) : ([1, 1.5, 2, 2.5, 3, 4, 5, 6, 8], 10)
+        var unit = self == .cores ? 1 : self == .network ? 10e6 / 8 : 1e9
+        while true {
+            if let step = steps.first(where: { $0 * unit * Sizing.usable >= amount }) {
+                return (step * unit).rounded(.up)
+            }
+            unit *= base
+        }
+    }
+}
+
+extension [Resource: Double] {
+    /// `2 cores, 4 GB of memory and 1 TB of disk`.
+    var text: String {
+        let parts = Resource.forSale.compactMap { self[$0].map($0.text) }
+        return ([parts.dropLast().joined(separator: ", ")] + parts.suffix(1)).filter { !$0.isEmpty }
+            .joined(separator: " and ")
+    }
+}
