@@ -77,7 +77,7 @@ struct AdviceTests {
         let needed = try #require(record.forecast().summary.advice).today
         for resource in [Resource.cores, .memory, .disk, .network] {
             let (used, size) = try (#require(needed.used[resource]), #require(needed.sizes[resource]))
-            #expect(used <= 0.8 * size && (used > 0.4 * size || size == 1), "\(resource)")
+            #expect(used <= 0.8 * size && (used > 0.4 * size || peak < 200_000 && resource != .disk), "\(resource)")
         }
         let bought = record.forecast {
             $0.machine.cores = needed.sizes[.cores].map { Int($0) }

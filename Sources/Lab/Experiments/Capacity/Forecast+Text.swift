@@ -121,7 +121,8 @@ extension Forecast {
         if let gateway = record.gateway {
             lines.append(
                 "A gateway\(record.isElsewhere ? " on the planner's machine, not the cluster's," : "") took "
-                    + "\(gateway.single.microseconds) of CPU for a single payment, \(gateway.bulk.microseconds) in bulk."
+                    + "\(gateway.single.microseconds) of CPU for a single payment, "
+                    + "\(gateway.bulk.microseconds) in bulk."
             )
         }
         guard let probes = check?.probes, !probes.isEmpty else { return lines }

@@ -37,8 +37,8 @@ package struct Forecast: Sendable {
         do { advice = try advise() } catch { refusal = error }
     }
 
-    /// An advice is `unknown` if no trial has checked a part of the question: its SLO, the gateways that it asks for, or
-    /// the peak on a running cluster.
+    /// An advice is `unknown` if no trial has checked a part of the question: its SLO, the gateways that it asks for,
+    /// or the peak on a running cluster.
     package var verdict: Verdict {
         // What the user's own machines have shown counts for more than the model.
         if hasCarriedPeak == false { return .failed }

@@ -47,7 +47,7 @@ package struct PlanRecord: Codable, Hashable, Sendable {
         Curve(trials.filter { $0.purpose == .curve }, loss: loss, requirements.slo)
     }
 
-    /// Release 0.1 stored a machine even if nobody had named one.
+    /// Older programs stored a machine even if nobody had named one.
     mutating func forgetUnnamedMachine() {
         if !command.contains("--machine") { requirements.machine = .init() }
     }

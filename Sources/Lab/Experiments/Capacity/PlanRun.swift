@@ -24,7 +24,7 @@ package protocol TrialCluster: AnyObject {
 package final class PlanRun {
     /// The rates of a curve, as multiples of the maximum rate.
     private static let steps = [0.2, 0.4, 0.6, 0.8, 1.0]
-    /// A run has about 25 trials, two of them of a gateway, with their warm-ups and the starts of clusters between them.
+    /// A run has about 25 trials, two of a gateway, with their warm-ups and the starts of clusters between them.
     static let trialsPerBudget = 36.0
 
     /// After an error or an interruption, this has what is known so far.

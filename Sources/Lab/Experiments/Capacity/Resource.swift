@@ -37,10 +37,11 @@ package enum Resource: String, CaseIterable, Codable, CodingKeyRepresentable, Se
     func size(for amount: Double) -> Double {
         let (steps, base): ([Double], Double) =
             self == .cores || self == .memory ? ([1, 1.5], 2) : ([1, 1.5, 2, 2.5, 3, 4, 5, 6, 8], 10)
-        var unit = self == .cores ? 1 : self == .network ? 10e6 / 8 : 1e9
+        // A node's log has a thread of its own, and of the rest hardly anything smaller is sold.
+        var unit = self == .cores ? 2 : self == .network ? 100e6 / 8 : self == .memory ? 2e9 : 10e9
         while true {
             if let step = steps.first(where: { $0 * unit * Sizing.usable >= amount }) {
-                return (step * unit).rounded(.up)
+                return step * unit
             }
             unit *= base
         }
