@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the image of scripts/image.sh with Podman, as docs/operating/deployment.md does with Docker: a cluster, a
+# Runs the image of scripts/image.sh with Podman, as docs/operating/docker.md does with Docker: a cluster, a
 # payment, the console from another host, a second container on the same volume, and oversight. Needs root.
 # All of it has namespaces of its own, and ends with this script.
 set -euo pipefail

@@ -134,7 +134,8 @@ start_docker() {
     mount -t tmpfs tmpfs /sys/fs/cgroup
     for name in "${controllers[@]}"; do
         mkdir "/sys/fs/cgroup/$name"
-        mount -t cgroup -o "$(grep -oP "^\d+:\K(\w+,)?$name(,\w+)?(?=:)" /proc/self/cgroup)" cgroup "/sys/fs/cgroup/$name"
+        mount -t cgroup -o "$(grep -oP "^\d+:\K(\w+,)?$name(,\w+)?(?=:)" /proc/self/cgroup)" \
+            cgroup "/sys/fs/cgroup/$name"
     done
     for name in /etc /opt /var/lib; do overlay $name $name; done
     overlay "/usr:$debian/usr" /usr

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Follows docs/operating/deployment.md word for word, on real systemd, sshd, Ansible and Docker, with the files that
+# Follows the deployment pages word for word, on real systemd, sshd, Ansible and Docker, with the files that
 # `make release` has left in .build/dist. Needs root, micromamba and cgroups of version 1, or it ends with code 77.
 #
 #   machines-test.sh [--build] PART...   --build runs `make release` first
@@ -8,7 +8,7 @@
 #   production   two nodes on each machine, gateways, backup, exporter and Prometheus
 #   docker       the image, and Compose
 #
-# SUANPAN_OTHER_PACKAGE may name the package of another release, to which the test cluster changes and back.
+# SUANPAN_OTHER_PACKAGE may name a package whose units lack Type=notify, to which the test cluster changes and back.
 set -euo pipefail
 shopt -s inherit_errexit
 cd "$(dirname "$0")/.."
@@ -66,6 +66,7 @@ await_settlement() {
 
 # The same version with other bytes, and with a unit that does not wait for the program.
 make_other_package() (
+    [ -z "${SUANPAN_OTHER_PACKAGE:-}" ] || exec cp "$SUANPAN_OTHER_PACKAGE" "$home/other.deb"
     dpkg-deb --raw-extract "$home/suanpan.deb" "$work/other"
     cd "$work/other"
     echo >>usr/bin/suanpan
@@ -78,7 +79,7 @@ test_staging() {
     local load before machine
     start_machines 1 2 3 9
     start_operator
-    if [ -n "${SUANPAN_OTHER_PACKAGE:-}" ]; then cp "$SUANPAN_OTHER_PACKAGE" "$home/other.deb"; else make_other_package; fi
+    make_other_package
     # This is how a new disk looks.
     mkdir -p "$work/2/var/lib/suanpan/node-2/lost+found"
 
@@ -130,7 +131,9 @@ test_staging() {
 
     for machine in 1 2 3; do on $machine systemctl stop suanpan-node@$machine; done
     expect "stopped nodes" 'inactive inactive inactive' "$(of_nodes ActiveState 1 2 3)"
-    for machine in 1 2 3; do cp -rT "$work/$machine/var/lib/suanpan/node-$machine" "$home/.suanpan/node-$machine/data"; done
+    for machine in 1 2 3; do
+        cp -rT "$work/$machine/var/lib/suanpan/node-$machine" "$home/.suanpan/node-$machine/data"
+    done
     on 9 suanpan audit --dir /home/alice/.suanpan --journal /home/alice/journal
     # A node starts without its peers, and the playbook starts the rest.
     on 1 timeout 120 systemctl start suanpan-node@1
@@ -172,7 +175,8 @@ test_production() {
     quietly operator "$(block Production | tail -n +3)"
     follow Settlement
     refused allowFaults operator 'suanpan chaos run leader-killed-under-load --dir .suanpan'
-    refused 'is of another cluster' operator "mkdir other; cp machines.yaml suanpan.deb other; cd other; $(block Production)"
+    refused 'is of another cluster' \
+        operator "mkdir other; cp machines.yaml suanpan.deb other; cd other; $(block Production)"
 
     sed -i -e '/gateways:/{n;s/{}/{m3: {}, edge: {ansible_host: 10.0.4.1}}/}' -e 's/hosts: {}/hosts: {edge: {}}/' \
         "$home/ansible/inventory.yml"
@@ -196,7 +200,8 @@ test_production() {
 
     quietly operator 'suanpan cluster generate prometheus; suanpan cluster generate alerts
         cp ansible/prometheus-services.json monitoring'
-    "$tools/prometheus" --config.file "$home/monitoring/prometheus.yml" --storage.tsdb.path "$work/metrics" 2>/dev/null &
+    "$tools/prometheus" --config.file "$home/monitoring/prometheus.yml" \
+        --storage.tsdb.path "$work/metrics" 2>/dev/null &
     await targets_are_up 10
     say "Prometheus reaches six nodes, two gateways, the backup and the exporter"
 
@@ -205,7 +210,7 @@ test_production() {
     on 1 systemctl stop suanpan-node@2
     follow Changes
     for machine in 3 4; do
-        quietly operator "curl --fail -K .suanpan/certificates/participant-2.curl https://10.0.$machine.1:7400/v1/events"
+        quietly operator curl -fK .suanpan/certificates/participant-2.curl https://10.0.$machine.1:7400/v1/events
     done
     refused 'revoked.pem is newer' deploy -e suanpan_workspace=/home/alice/older
 
@@ -213,7 +218,7 @@ test_production() {
     for unit in gateway backup export; do check_unit 4 $unit; done
     check_unit 9 "$(basename "$home"/ansible/suanpan-settle-* | cut -d- -f2-)"
     rm "$work"/4/var/lib/suanpan/{backup,gateway}/certificates/*.key "$work/4/usr/local/bin/duckdb"
-    for unit in gateway backup export; do refused "suanpan-$unit.service failed" on 4 systemctl start suanpan-$unit; done
+    for unit in gateway backup export; do refused "$unit.service failed" on 4 systemctl start suanpan-$unit; done
 }
 
 compose() { docker compose --file compose/compose.yaml --profile '*' "$@"; }
@@ -231,20 +236,21 @@ test_docker() {
     export XDG_STATE_HOME=$work/state
     write_participants participants.csv
 
-    for step in 1 2 3; do quietly shell "$(block 'Docker Compose' $step)"; done
+    for step in 1 2 3; do quietly shell "$(block 'Docker Compose' $step operating/docker.md)"; done
     mkdir .suanpan/{backup,oversight}
     quietly compose up --detach --wait
     quietly shell "$pay; suanpan window cut-off"
-    await logs_have suanpan-settle-1 'window 1 is settled: 1 payment'
+    await logs_have suanpan-settle-1 'is settled: 1 payment'
     await test -e .suanpan/oversight/windows/window=1/manifest.json
     await shell "suanpan cluster status | grep 'backup .* old'"
     quietly curl --fail http://10.77.0.253:7391/metrics
-    expect "the keys of node 1" /cluster/certificates/node-1.key "$(docker exec suanpan-node-1-1 find /cluster -name '*.key')"
+    expect "the keys of node 1" /cluster/certificates/node-1.key \
+        "$(docker exec suanpan-node-1-1 find /cluster -name '*.key')"
     refused 'Read-only' docker exec suanpan-node-1-1 touch /cluster/node-1/node.yaml
     kill -KILL "$(docker inspect --format '{{.State.Pid}}' suanpan-node-1-1)"
     await shell "docker inspect --format '{{.RestartCount}}' suanpan-node-1-1 | grep -x 1; suanpan cluster status"
     quietly suanpan cluster certificates renew node-1
-    quietly shell "$(block 'Docker Compose' 4)"
+    quietly shell "$(block 'Docker Compose' 4 operating/docker.md)"
     await suanpan cluster status
     ! logs_have suanpan-node-1-1 'thread priority' || fail "a node logs a needless warning"
     quietly compose down
@@ -265,7 +271,7 @@ if [ "${1:-}" = --inside ]; then
     say "passed: $2"
     exit
 fi
-[[ "$* " =~ ^(--build )?((staging|production|docker) )+$ ]] || fail "usage: $0 [--build] [staging] [production] [docker]"
+[[ "$* " =~ ^(--build )?((staging|production|docker) )+$ ]] || fail "usage: $0 [--build] staging|production|docker"
 if [ "$(id -u)" != 0 ] || [ ! -d /sys/fs/cgroup/unified ] || ! command -v micromamba >/dev/null; then
     echo "skipped: the machines need root, micromamba, and cgroups of version 1 beside /sys/fs/cgroup/unified"
     exit 77

@@ -71,6 +71,8 @@ nav:
       - products.md
   - Operate:
       - operating/deployment.md
+      - operating/remote.md
+      - operating/docker.md
       - operating/kubernetes.md
       - Participants: operating/participants.md
       - operating/blocks.md
