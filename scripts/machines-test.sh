@@ -132,9 +132,9 @@ test_staging() {
     for machine in 1 2 3; do on $machine systemctl stop suanpan-node@$machine; done
     expect "stopped nodes" 'inactive inactive inactive' "$(of_nodes ActiveState 1 2 3)"
     for machine in 1 2 3; do
-        cp -rT "$work/$machine/var/lib/suanpan/node-$machine" "$home/.suanpan/node-$machine/data"
+        mount --bind "$work/$machine/var/lib/suanpan/node-$machine" "$home/.suanpan/node-$machine/data"
     done
-    on 9 suanpan audit --dir /home/alice/.suanpan --journal /home/alice/journal
+    "$work/9/usr/bin/suanpan" audit --dir "$home/.suanpan" --journal "$home/journal"
     # A node starts without its peers, and the playbook starts the rest.
     on 1 timeout 120 systemctl start suanpan-node@1
     quietly deploy

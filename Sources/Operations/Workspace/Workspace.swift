@@ -83,7 +83,7 @@ package struct Workspace: Hashable, Sendable {
     }
 
     /// Whether the files describe a cluster whose nodes run on this machine (docs/operating/deployment.md,
-    /// "Several machines").
+    /// "By hand").
     package func isLocal() throws(Failure) -> Bool {
         let isConnected = try state().seeds != nil
         return try topology().isOneMachine && !isConnected

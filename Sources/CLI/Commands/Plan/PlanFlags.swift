@@ -92,7 +92,7 @@ package struct PlanFlags: ParsableArguments {
 extension PlanRequirements.Survival: ExpressibleByArgument {}
 
 /// The allowed sizes of memory and disk, in bytes, and of a network, in bits per second.
-private let sizes = 1e9...1e17
+private let sizes = 1e8...1e17
 
 private func objective(_ text: String) throws -> (quantile: ServiceLevelObjective.Quantile, milliseconds: Double) {
     let parts = text.split(separator: "=").map(String.init)
@@ -127,8 +127,8 @@ private func pairs(_ text: String, _ ranges: [String: ClosedRange<Double>]) thro
             let form = ranges.keys.sorted().map { "\($0)=…" }.joined(separator: ",")
             throw ValidationError("'\(part)' is unknown. Give \(form), or some of them")
         }
-        guard let value = Double(words[1].replacing("G", with: "e9").replacing("T", with: "e12")), range.contains(value)
-        else {
+        let number = words[1].replacing("M", with: "e6").replacing("G", with: "e9").replacing("T", with: "e12")
+        guard let value = Double(number), range.contains(value) else {
             let allowed = range == sizes ? "a size such as 64G or 16T" : "\(range.lowerBound) to \(range.upperBound)"
             throw ValidationError("\(words[0])= takes \(allowed)")
         }

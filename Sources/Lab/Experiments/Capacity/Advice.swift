@@ -102,9 +102,11 @@ package struct Advice: Codable, Hashable, Sendable {
         func refusal(_ resource: Resource, at growth: Double, _ remedy: String) -> NoAdvice {
             let when = growth * peak < 1 ? "even without payments" : "at a peak of \((growth * peak).rate) TPS"
             let reason = growth * peak < 1 ? "" : ": \(sizing.ceiling.text(share: sizing.largestShare))"
+            let isAssumed = !reason.isEmpty && sizing.ceiling == .debtor && sizing.requirements.largestDebtor == nil
+            let hint = isAssumed ? " That share is the test load's: give yours with --largest-debtor." : ""
             return NoAdvice(
                 .failed, "\(resource.name) runs out before \(peak.rate) TPS; \(remedy).",
-                "However many machines there are, that happens \(when)\(reason).")
+                "However many machines there are, that happens \(when)\(reason).\(hint)")
         }
         // A larger machine would not help if the thread runs out too.
         guard let best, best.lastResource != .loop, sizing.largestShardGrowth >= 1 else {

@@ -95,7 +95,9 @@ extension Forecast {
         ]
         if advice.lacksHeadroom { lines.append("That leaves less headroom than is assumed below: try faster cores.") }
         let beyond = outlook(of: advice).filter { $0.purchase == nil }.map(\.name)
-        if !beyond.isEmpty { lines.append("No number of machines is enough \(beyond.joined(separator: ", or ")).") }
+        if !beyond.isEmpty {
+            lines.append("No number of such machines is enough \(beyond.joined(separator: ", or ")).")
+        }
         if advice.cluster.cities > 1 {
             lines.append("At today's peak, \(Resource.network.cell(advice.networkBytes)) flow between the cities.")
         }
