@@ -5,14 +5,13 @@ global:
 rule_files: [alerts.yml]
 scrape_configs:
   - job_name: suanpan
-    # <%#isLocal%>
-    # The workspace rewrites this file when nodes and gateways come and go.
     file_sd_configs:
+      # <%#isLocal%>
+      # The workspace rewrites this file when nodes and gateways come and go.
       - files: ["<%targetFile%>"]
-    # <%/isLocal%>
-    # <%^isLocal%>
-    # The playbook lists gateways, backups and exporters in this file. Copy it into the folder of prometheus.yml.
-    file_sd_configs:
+      # <%/isLocal%>
+      # <%^isLocal%>
+      # The playbook lists gateways, backups and exporters in this file. Copy it into the folder of prometheus.yml.
       - files: [prometheus-services.json]
     # Generate this file anew when you have added or decommissioned a node.
     static_configs:

@@ -95,7 +95,7 @@ struct AdviceTests {
             record.forecast { ($0.peak, $0.largestDebtor) = (peak, largest) }.conclusion.joined(separator: " ")
         }
         #expect(refusal(peak: 5e6, largest: 0.02).contains(/a node's thread runs out.*at most 64 nodes/))
-        #expect(refusal(peak: 1e6, largest: 0.02).contains(/memory runs out.*with \d+ GB of memory.*at most 64 nodes/))
+        #expect(refusal(peak: 1e6, largest: 0.02).contains(/memory runs out.*with \d+ GB of memory.*all refunds/))
         #expect(refusal(peak: 1e6, largest: 0.3).contains(/a node's thread runs out.*largest debtor's shard has 30%/))
         record.dirOption = " --dir mine"
         #expect(refusal(peak: 1e6, largest: 0.02).contains(/make more shards.*this cluster's busiest shard has 17%/))
@@ -132,6 +132,21 @@ struct AdviceTests {
             forecast.text.hasPrefix("This cluster \(verb) the peak of \(Int(peak / 1e3)),000 TPS with a city lost."))
     }
 
+    @Test func onlyWhatWasTriedCountsAsCarried() async throws {
+        var record = try await CalculatedCluster.record { ($0.cores, $0.runningPeak) = (16, 33_000) }
+        #expect(record.forecast().summary.hasCarriedPeak == true)
+        for harder in [record.forecast { $0.survive = .both }, record.forecast { $0.largestDebtor = 0.7 }] {
+            #expect(harder.summary.hasCarriedPeak == nil && harder.verdict != .valid)
+        }
+        var miss = try #require(record.trials.last { $0.purpose == .peak })
+        miss.latencies[.p99] = 900
+        record.trials = record.trials.filter { $0.purpose != .peak } + [miss, miss]
+        #expect(record.forecast().summary.hasCarriedPeak == nil)
+        record.trials.removeAll { $0.loss == .city }
+        #expect(record.forecast().text.hasPrefix("This cluster was not shown to carry"))
+        #expect(record.forecast { $0.survive = .nothing }.summary.hasCarriedPeak == true)
+    }
+
     @Test func aResultOfTheFirstReleaseIsRead() async throws {
         var record = try await CalculatedCluster.record()
         record.requirements.machine.cores = 8
@@ -160,7 +175,8 @@ struct AdviceTests {
         }
         record.dirOption = " --dir mine"
         record.cluster.nodes = 6
-        let carried = record.forecast { $0.peak = 15_000 }.summary
+        #expect(record.forecast { $0.peak = 15_000 }.verdict == .unknown, "no city was lost")
+        let carried = record.forecast { ($0.peak, $0.survive) = (15_000, .nothing) }.summary
         #expect(carried.verdict == .valid && carried.command == nil && carried.selfCheck?.runs.count == 3)
         #expect(record.forecast { $0.peak = 30_000 }.verdict == .failed)
         #expect(record.forecast { $0.peak = 90_000 }.summary.command?.hasPrefix("suanpan cluster add-node") == true)

@@ -191,8 +191,9 @@ struct LoadCommand: AsyncParsableCommand {
     /// The mix that suits a cluster. Says which one it is, and why.
     private func usualMix(_ workspace: Workspace) throws -> LoadMix {
         let state = try workspace.state()
-        // Only generated banks are played. Imported ones may be real.
-        if workspace.admin.processes == nil, state.hasBanks, state.participants > 0, workspace.certificates.canIssue {
+        // Only the generated banks of a cluster that allows faults are played. Other banks may be real.
+        let isTest = state.allowFaults && state.participants > 0
+        if workspace.admin.processes == nil, state.hasBanks, isTest, workspace.certificates.canIssue {
             Terminal.note("mix: clearing, with banks that this load simulates. They decline some payments")
             return .clearing
         }

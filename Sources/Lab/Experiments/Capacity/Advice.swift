@@ -94,19 +94,29 @@ package struct Advice: Codable, Hashable, Sendable {
         largestShard = Limit(growth: sizing.largestShardGrowth, requirements)
         lacksHeadroom = chosen.growth < 1
         networkBytes = sizing.networkBytes
-        gateways = sizing.record.gateway.flatMap { GatewayAdvice($0, requirements, sizing.survival) }
+        gateways = sizing.record.gateway.flatMap { [today] in
+            GatewayAdvice($0, requirements, sizing.survival, machine: today.sizes)
+        }
     }
 
     private static func shortage(_ best: Sizing.Option?, _ sizing: Sizing) -> NoAdvice {
         let peak = sizing.requirements.highestRate
         func refusal(_ resource: Resource, at growth: Double, _ remedy: String) -> NoAdvice {
             let when = growth * peak < 1 ? "even without payments" : "at a peak of \((growth * peak).rate) TPS"
-            let reason = growth * peak < 1 ? "" : ": \(sizing.ceiling.text(share: sizing.largestShare))"
-            let isAssumed = !reason.isEmpty && sizing.ceiling == .debtor && sizing.requirements.largestDebtor == nil
-            let hint = isAssumed ? " That share is the test load's: give yours with --largest-debtor." : ""
+            var reason = ": \(sizing.ceiling.text(share: sizing.largestShare))"
+            if growth * peak < 1 {
+                reason = ""
+            } else if sizing.isFilledByRefunds(resource, at: growth) {
+                reason =
+                    ": one machine may have to keep \(Limits.refundDays) days of all refunds, which are assumed to be "
+                    + "\(StorageCost.refunds.wholePercent) of the payments"
+            } else if sizing.ceiling == .debtor, sizing.requirements.largestDebtor == nil {
+                reason += ". That share is the test load's: give yours with --largest-debtor"
+            }
+            let events = peak > sizing.requirements.peak ? " (--peak times --events)" : ""
             return NoAdvice(
-                .failed, "\(resource.name) runs out before \(peak.rate) TPS; \(remedy).",
-                "However many machines there are, that happens \(when)\(reason).\(hint)")
+                .failed, "\(resource.name) runs out before \(peak.rate) TPS\(events); \(remedy).",
+                "However many machines there are, that happens \(when)\(reason).")
         }
         // A larger machine would not help if the thread runs out too.
         guard let best, best.lastResource != .loop, sizing.largestShardGrowth >= 1 else {

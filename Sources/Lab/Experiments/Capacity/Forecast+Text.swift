@@ -23,22 +23,26 @@ extension Forecast {
     var answer: [String] {
         guard record.dirOption != nil, record.isComplete else { return [] }
         let peak = requirements.highestRate.rounded()
+        let curve = askedCurve
+        let loss = isLossTried || hasCarriedPeak == false ? curve.loss.name : survival.name
         let verb = hasCarriedPeak.map { $0 ? "carried" : "did not carry" } ?? "was not shown to carry"
         let machines = record.isElsewhere ? record.cluster.machines.counted("machine") : "this machine"
         var lines = [
-            "This cluster \(verb) the peak of \(Readable.whole(peak)) TPS with \(curve.loss.name).",
+            "This cluster \(verb) the peak of \(Readable.whole(peak)) TPS with \(loss).",
             "It has \(record.cluster.nodes.counted("node")) on \(machines). \(curve.text)",
         ]
         let lower = curve.trials.filter { $0.rate <= peak }
         let misses = lower.count { !curve.slo.isMet(in: $0) }
-        if hasCarriedPeak == true, misses > 0 {
+        if curve.best?.rate ?? 0 >= peak, misses > 0 {
             lines.append("But \(misses) of \(lower.count.counted("trial")) up to the peak missed the SLO.")
-        } else if hasCarriedPeak == nil {
+        } else if !isDebtorTried {
+            lines.append("No debtor of these trials was as large as --largest-debtor.")
+        } else if hasCarriedPeak == nil, isLossTried {
             let isLoadSlow = [.host, .generator].contains(curve.bottleneck)
             lines.append("To find out, measure \(isLoadSlow ? "from a faster machine" : "again with this --peak").")
         }
-        if curve.loss != .city, curve.best != nil {
-            let faults = record.isElsewhere && curve.loss == .nothing ? ", and nodes that allow faults" : ""
+        if record.loss != .city, curve.best != nil {
+            let faults = record.isElsewhere && record.loss == .nothing ? ", and nodes that allow faults" : ""
             lines.append("The loss of a city was not tried: that needs a quorum in the other cities\(faults).")
         }
         return lines

@@ -82,9 +82,34 @@ package struct Forecast: Sendable {
     var hasCarriedPeak: Bool? {
         guard record.dirOption != nil, record.isComplete else { return nil }
         let peak = requirements.highestRate.rounded()
-        if curve.best?.rate ?? 0 >= peak { return true }
+        let curve = askedCurve
+        if let best = curve.best, best.rate >= peak {
+            // A pass at a higher rate outweighs one miss, but not two at the very peak.
+            let atPeak = curve.trials.filter { $0.rate == peak }
+            let isRefuted = atPeak.count > 1 && !atPeak.contains(where: curve.slo.isMet)
+            return isRefuted || !isLossTried || !isDebtorTried ? nil : true
+        }
+        if survival == .machine, curve.loss == .city, record.cluster.machines > record.cluster.cities { return nil }
         return !curve.isLowerBound && curve.end?.rate ?? .infinity <= peak ? false : nil
     }
+
+    var survival: PlanRequirements.Survival { requirements.survival(in: record.cluster) }
+
+    /// The curve that says whether the running cluster has carried the peak.
+    var askedCurve: Curve { survival == .nothing ? record.curve(.nothing, requirements.slo) : curve }
+
+    /// Whether the trials have lost at least what the cluster must survive.
+    var isLossTried: Bool {
+        switch survival {
+        case .nothing: true
+        case .machine: curve.loss == .city || curve.loss == .node && record.cluster.nodesPerMachine == 1
+        case .city: curve.loss == .city
+        case .both: false
+        }
+    }
+
+    /// Whether a shard of the trials had at least the share of the largest debtor.
+    var isDebtorTried: Bool { requirements.largestDebtor ?? 0 <= askedCurve.best?.shares.max() ?? 1 }
 
     /// Whether the advice is for the running cluster, which can gain nodes, but neither shards nor replicas.
     func keepsCluster(for advice: Advice) -> Bool {

@@ -20,7 +20,12 @@ package struct GatewayAdvice: Codable, Hashable, Sendable {
     package let storeBytes: Double
 
     /// `nil` if no payment comes over HTTPS.
-    init?(_ cost: GatewayCost, _ requirements: PlanRequirements, _ survival: PlanRequirements.Survival) {
+    ///
+    /// - Parameter machine: the sizes of the machines that are advised for the nodes.
+    init?(
+        _ cost: GatewayCost, _ requirements: PlanRequirements, _ survival: PlanRequirements.Survival,
+        machine: [Resource: Double]
+    ) {
         let (share, bulk) = (requirements.httpsShare, requirements.bulkShare)
         guard share > 0 else { return nil }
         let cores = share * requirements.highestRate * (bulk * cost.bulk + (1 - bulk) * cost.single)
@@ -28,12 +33,12 @@ package struct GatewayAdvice: Codable, Hashable, Sendable {
         let count = max(1, (cores / Sizing.usable).rounded(.up))
         let (memory, disk) = (count * cost.residentBytes, kept * cost.eventBytes)
         let used: [Resource: Double] = [.cores: cores, .memory: memory, .disk: disk]
-        let filled = requirements.machine.sizes.compactMap { resource, size in used[resource].map { $0 / size } }.max()
+        let filled = machine.reduce(0.0) { max($0, (used[$1.key] ?? 0) / $1.value) }
         let sets = survival == .nothing ? 1 : survival == .both ? 3 : 2
         self.sets = sets
         gateways = Int(count)
         sizes = [.cores: count, .memory: Resource.memory.size(for: memory), .disk: Resource.disk.size(for: disk)]
-        machines = filled.map { sets * max(1, Int(($0 / Sizing.usable).rounded(.up))) }
+        machines = requirements.machine.sizes.isEmpty ? nil : sets * max(1, Int((filled / Sizing.usable).rounded(.up)))
         storeBytes = kept * cost.messageBytes
     }
 

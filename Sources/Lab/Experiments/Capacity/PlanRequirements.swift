@@ -84,3 +84,10 @@ extension PlanRequirements.Survival {
         return cluster.replicas - lost > cluster.replicas / 2
     }
 }
+
+extension PlanRequirements {
+    /// What the cluster must survive: as asked, or else the most that its replicas allow.
+    func survival(in cluster: ClusterShape) -> Survival {
+        survive ?? [.city, .machine].first { $0.isPossible(in: cluster) } ?? .nothing
+    }
+}

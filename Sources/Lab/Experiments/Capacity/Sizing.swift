@@ -52,7 +52,7 @@ struct Sizing {
         self.record = record
         self.requirements = requirements
         self.model = model
-        survival = requirements.survive ?? [.city, .machine].first { $0.isPossible(in: record.cluster) } ?? .nothing
+        survival = requirements.survival(in: record.cluster)
         residentBytes = record.trials.flatMap(\.nodes).map(\.residentBytes).max() ?? 0
         neededRounds = record.trials.filter(curve.slo.isMet).compactMap { $0.nodes.map(\.rounds).max() }.min() ?? 0
         mostRounds = record.trials.flatMap(\.nodes).map(\.rounds).max() ?? 0
@@ -126,6 +126,11 @@ struct Sizing {
             }
         }
         return .init(cluster: option.cluster, sizes: sizes, used: used)
+    }
+
+    /// Whether refunds take most of a machine's resource at this growth. More machines do not divide them.
+    func isFilledByRefunds(_ resource: Resource, at growth: Double) -> Bool {
+        use(of: resource, by: [], growth: growth) > Self.usable * (sizes[resource] ?? .infinity) / 2
     }
 
     /// The sizes that a cluster needs today, where `--machine` has too little.
