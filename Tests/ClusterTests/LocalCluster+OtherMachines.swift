@@ -13,19 +13,14 @@ extension LocalCluster {
         flags: [String] = []
     ) throws -> LocalCluster {
         let cluster = try LocalCluster(ownNetwork: true)
-        let file = try cluster.planForOtherMachines(address: address, keys: keys)
+        let nodes = zip(1...3, ["A", "A", "B"]).map { node, centre in
+            "  - {id: \(node), city: Beijing, dataCentre: \(centre), address: \(address(node))\(keys)}\n"
+        }
+        let file = try cluster.file("plan.yaml", "version: 1\nshards: 2\nreplicas: 3\nnodes:\n" + nodes.joined())
         try cluster.mustRun(
             ["cluster", "create", "--topology", file, "--participants", "\(participants)", "--no-authorisation"] + flags
         )
         return cluster
-    }
-
-    /// Writes the topology file for `forOtherMachines`, and returns its path.
-    private func planForOtherMachines(address: (Int) -> String, keys: String) throws -> String {
-        let nodes = zip(1...3, ["A", "A", "B"]).map { node, centre in
-            "  - {id: \(node), city: Beijing, dataCentre: \(centre), address: \(address(node))\(keys)}\n"
-        }
-        return try file("plan.yaml", "version: 1\nshards: 2\nreplicas: 3\nnodes:\n" + nodes.joined())
     }
 
     /// Makes files from the cluster's topology, beside the cluster's directory.

@@ -95,17 +95,7 @@ final class Machines {
     /// Runs the nodes from the cluster's directory, and founds the cluster.
     ///
     /// - Parameter hasServiceManager: whether a node that ends starts again. Then no signal reaches the nodes.
-    convenience init(of cluster: LocalCluster, hasServiceManager: Bool = false) throws {
-        try self.init(beside: cluster, hasServiceManager: hasServiceManager)
-        for node in 1...3 {
-            let file = "\(cluster.directory)/node-\(node)/node.yaml"
-            try start(node, [LocalCluster.binary(), "node", "--config", file])
-        }
-        try cluster.mustRun(["cluster", "init"])
-    }
-
-    /// Only the bridge and the names, without nodes.
-    init(beside cluster: LocalCluster, hasServiceManager: Bool = false) throws {
+    init(of cluster: LocalCluster, hasServiceManager: Bool = false) throws {
         self.cluster = cluster
         self.hasServiceManager = hasServiceManager
         hosts = try cluster.file("hosts", "")
@@ -114,6 +104,11 @@ final class Machines {
         try run("ip", "link", "add", "bridge-0", "type", "bridge")
         try run("ip", "address", "add", "192.0.2.254/24", "dev", "bridge-0")
         try run("ip", "link", "set", "bridge-0", "up")
+        for node in 1...3 {
+            let file = "\(cluster.directory)/node-\(node)/node.yaml"
+            try start(node, [LocalCluster.binary(), "node", "--config", file])
+        }
+        try cluster.mustRun(["cluster", "init"])
     }
 
     /// Starts a node on an empty disk. The nodes must start in the order of their ids.
