@@ -34,7 +34,7 @@ serves() {
 for name; do
     if [ "$name" = random ]; then
         commit=$(git rev-parse --short=7 HEAD 2>/dev/null || echo 1)
-        run "seed-$commit" --seed "$((16#$commit))" --duration 20s || failed+=("seed-$commit")
+        run "seed-$commit" --seed "$((16#$commit))" --for 20s || failed+=("seed-$commit")
     elif ! run "$name" "$name" || grep -q 'left no evidence' "$runs/$name.xml"; then
         failed+=("$name")
     elif ! serves "$name"; then

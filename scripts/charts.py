@@ -12,7 +12,7 @@ Served load and latency against the offered load. It measures them first, which 
 
 Memory, CPU time and restart time against the payments stored:
 
-    suanpan bench --case old-payments --payments 50000000 --node-program OLD --json > before.json
+    suanpan bench --case old-payments --payments 50000000 --program OLD --json > before.json
     suanpan bench --case billion --json > after.json
     scripts/charts.py storage before.json after.json > docs/images/storage.svg
 """

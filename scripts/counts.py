@@ -83,7 +83,7 @@ def main(program, rate, shards="6", seconds="10"):
         if rate == 0:
             return print(f"idle: {measure(directory, seconds)['cores']:.3f} cores")
         command = [program, "load", "--rate", str(rate), "--mix", "transfers", "--authorise", "always", "--json"]
-        command += ["--connections", "16", "--warm-up", "3s", "--duration", f"{seconds + 5}s"]
+        command += ["--connections", "16", "--warm-up", "3s", "--for", f"{seconds + 5}s"]
         with subprocess.Popen(command + cluster, stdout=subprocess.PIPE, **quietly) as load:
             time.sleep(3.5)
             counts = measure(directory, seconds)

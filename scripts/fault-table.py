@@ -21,25 +21,25 @@ SECONDS = 30
 REACTION = 5
 FAULTS = [
     "kill: 1",
-    "powerOff: 1",
+    "power-off: 1",
     "pause: 1",
     "wipe: 1",
     "partition: 1",
-    "partition: {from: 1, to: [2, 3], oneWay: true}",
-    "partition: {from: [2, 3], to: 1, oneWay: true}",
+    "partition: {from: 1, to: [2, 3], one-way: true}",
+    "partition: {from: [2, 3], to: 1, one-way: true}",
     "partition: {from: 1, to: 2}",
     "partition: {clients: 1}",
     "reset: 1",
     "reset: {from: 1, to: 2}",
     "slow: {node: 1, delay: 200ms}",
-    "slow: {node: 1, rate: 100KB}",
-    "slow: {from: 1, to: [2, 3], oneWay: true, rate: 100KB}",
-    "slow: {from: 1, to: 2, rate: 100KB}",
+    "slow: {node: 1, bandwidth: 100KB}",
+    "slow: {from: 1, to: [2, 3], one-way: true, bandwidth: 100KB}",
+    "slow: {from: 1, to: 2, bandwidth: 100KB}",
     f"disk: {{node: 1, stall: {SECONDS}s}}",
     "disk: {node: 1, slow: 200ms}",
     "disk: {node: 1, full: true}",
-    "disk: {node: 1, failSync: 1}",
-    "clock: {node: 1, jump: +3s}",
+    "disk: {node: 1, fail-sync: 1}",
+    "clock: {node: 1, ahead: 3s}",
 ]
 
 

@@ -120,7 +120,7 @@ spec:
 END
     quietly kubectl wait --for=condition=Ready --timeout=5m pod/load
     kubectl exec suanpan-operator-0 -c operator -- tar -C /var/lib/suanpan -c workspace | on_load tar -C /tmp -x
-    on_load bash -c 'suanpan load --rate 1000 --duration 2h --mix transfers --journal /tmp/journal \
+    on_load bash -c 'suanpan load --rate 1000 --for 2h --mix transfers --journal /tmp/journal \
         --series /tmp/series.csv --json >/tmp/load.json 2>/tmp/load.log </dev/null & echo $! >/tmp/pid' </dev/null
     await second
 }
@@ -165,7 +165,7 @@ drain_two() {
 }
 
 renew_certificates() {
-    quietly suanpan cluster certificates renew node-1 node-2 node-3
+    quietly suanpan admin certificates renew node-1 node-2 node-3
     for node in 1 2 3; do await says event=certificates_reloaded kubectl logs "suanpan-node-$node-0"; done
 }
 
@@ -242,7 +242,7 @@ download() { kubectl exec "$1" -- tar -C "$2" -I 'gzip -1' -c "$3" >"$work/$3.tg
 
 # Replays copies of the disks. The nodes are idle, and each decision of the journal must be in their logs once.
 audit() {
-    quietly suanpan load --rate 200 --duration 3s --mix clearing
+    quietly suanpan load --rate 200 --for 3s --mix clearing
     quietly suanpan window cut-off
     quietly suanpan settle
     await copy_disks

@@ -92,7 +92,7 @@ test_staging() {
     operator "$(block 'Test it')"
     await_settlement
 
-    operator 'echo $$ >load.pid; exec suanpan load --rate 300 --duration 1h --journal journal' >"$work/load" 2>&1 &
+    operator 'echo $$ >load.pid; exec suanpan load --rate 300 --for 1h --journal journal' >"$work/load" 2>&1 &
     load=$!
     follow Changes
     for machine in 1 2 3; do quietly on $machine journalctl --grep '"event":"started"'; done
@@ -205,8 +205,8 @@ test_production() {
     await targets_are_up 10
     say "Prometheus reaches six nodes, two gateways, the backup and the exporter"
 
-    quietly operator 'cp -r .suanpan older; suanpan gateway add 2; suanpan cluster certificates renew node-3
-        suanpan cluster certificates revoke participant-1'
+    quietly operator 'cp -r .suanpan older; suanpan gateway add 2; suanpan admin certificates renew node-3
+        suanpan admin certificates revoke participant-1'
     on 1 systemctl stop suanpan-node@2
     follow Changes
     for machine in 3 4; do
@@ -249,7 +249,7 @@ test_docker() {
     refused 'Read-only' docker exec suanpan-node-1-1 touch /cluster/node-1/node.yaml
     kill -KILL "$(docker inspect --format '{{.State.Pid}}' suanpan-node-1-1)"
     await shell "docker inspect --format '{{.RestartCount}}' suanpan-node-1-1 | grep -x 1; suanpan cluster status"
-    quietly suanpan cluster certificates renew node-1
+    quietly suanpan admin certificates renew node-1
     quietly shell "$(block 'Docker Compose' 4 operating/docker.md)"
     await suanpan cluster status
     ! logs_have suanpan-node-1-1 'thread priority' || fail "a node logs a needless warning"

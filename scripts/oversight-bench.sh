@@ -14,7 +14,7 @@ archive=$work/$count
 mkdir -p "$work"
 if [ ! -f "$archive/windows/window=1/manifest.json" ]; then
     rm -rf "$archive"
-    scripts/make-archive.sh "$suanpan" "$archive" load --rate "$rate" --duration "$((count * 1000 / rate))ms" \
+    scripts/make-archive.sh "$suanpan" "$archive" load --rate "$rate" --for "$((count * 1000 / rate))ms" \
         --batch 256 --mix clearing --authorise never --plant "$archive-key.csv" >&2
 fi
 

@@ -40,7 +40,7 @@ score() {
         --rule={cycle,fan-in,fan-out,pass-through,velocity}
 }
 
-scripts/make-archive.sh "$suanpan" "$work/honest" load --rate 25000 --duration 40s --batch 256 --seed $((part + 1)) \
+scripts/make-archive.sh "$suanpan" "$work/honest" load --rate 25000 --for 40s --batch 256 --seed $((part + 1)) \
     >"$work/load.log" 2>&1 || { cat "$work/load.log" >&2; exit 1; }
 score amlworld "$data/amlworld"
 score amlsim "$data/amlsim/$run"

@@ -94,7 +94,7 @@ eventually "the exporter runs" is_exported true 2
 printf '%s\n' merchant,acquirer,account,category,name,city "9001,${shop/:/,},5462,Corner Bakery,Hangzhou" >shop.csv
 suanpan participants import shop.csv >>log
 # Exit code 3 is about latency.
-suanpan load --rate "$rate" --duration 10s --plant key.csv --journal journal >>log || [ $? -eq 3 ]
+suanpan load --rate "$rate" --for 10s --plant key.csv --journal journal >>log || [ $? -eq 3 ]
 
 step "2. Eight victims pay a mule CNY 8,000.00. It buys for 5.00, and passes on the rest."
 for account in {1001..1008}; do pay "$victims:$account" $mule 100000 accepted; done

@@ -170,7 +170,7 @@ def trial(number, seed, settlement, books):
     books.transfer(dice)
     suanpan("window", "schedule", "1s")
     load = start(
-        "load", "--rate", "300", "--duration", f"{length}s", "--seed", str(number), "--json", output=subprocess.PIPE)
+        "load", "--rate", "300", "--for", f"{length}s", "--seed", str(number), "--json", output=subprocess.PIPE)
     beginning = math.ceil(time.time())
     events = [
         (death, lambda: [os.kill(process, 9) for process in processes]),

@@ -66,19 +66,19 @@ trap '"$new" cluster down >/dev/null 2>&1 || true' EXIT
 # The next version forbids this amount.
 pay=(pay --debtor 17 --creditor 2 --amount 44444444.44 --json)
 "$old" cluster up --detach --shards 2 --participants 50 --no-authorisation >/dev/null
-"$old" load --rate 100 --duration 2s --journal "$work/journal" >/dev/null
+"$old" load --rate 100 --for 2s --journal "$work/journal" >/dev/null
 back_up "$old" "$work/before"
 cp -r "$work/before" "$work/across"
 
 expect 78 'no build of suanpan' "$old" cluster restart all --program /bin/true
 expect 0 restarted "$old" cluster restart 1,2 --program "$new"
 expect 0 'not ready for' "$old" cluster status --wait 60s
-expect 1 'node 3 knows only version' "$new" cluster upgrade
+expect 1 'node 3 knows only version' "$new" admin upgrade
 expect 0 restarted "$old" cluster restart all --program "$new"
 expect 0 ', ready for' "$new" cluster status --wait 60s
 expect 0 accepted "$new" "${pay[@]}"
-expect 0 'upgraded to cluster version' "$new" cluster upgrade
-expect 0 'nothing to upgrade' "$new" cluster upgrade
+expect 0 'upgraded to cluster version' "$new" admin upgrade
+expect 0 'nothing to upgrade' "$new" admin upgrade
 for tool in "$old" "$new"; do expect 78 'an upgrade is final' "$tool" cluster restart 1 --program "$old"; done
 
 "$new" cluster down >/dev/null
@@ -97,13 +97,13 @@ refuses "$work/across" backup "$work/across"
 expect 0 'verdict: valid' "$new" backup rehearse "$work/across"
 
 rm -r "$SUANPAN_DIR"/node-*/data
-expect 0 recovered "$new" cluster restore "$work/before" --accept-loss
+expect 0 recovered "$new" admin restore "$work/before" --accept-loss
 "$new" cluster up --detach >/dev/null
 # After a restore, the operator confirms the difference to the central bank's books.
 difference=$("$new" settle 2>&1 || true)
 "$new" settle --confirm "${difference##*--confirm }" >/dev/null
 expect 0 ', ready for' "$new" cluster status --wait 60s
-expect 0 'upgraded to cluster version' "$new" cluster upgrade
+expect 0 'upgraded to cluster version' "$new" admin upgrade
 expect 0 'verdict: valid' "$new" audit --journal "$work/journal"
 "$new" cluster down >/dev/null
 rm -rf "$work"

@@ -5,7 +5,7 @@ import SuanpanWire
 
 // Losses and epochs.
 extension AuditedCluster {
-    /// Does what `cluster recover` and the new leaders do.
+    /// Does what `admin recover` and the new leaders do.
     ///
     /// - Parameter kept: the last entry that is left of each lost shard.
     func beginEpoch(keeping kept: [Int: LogIndex] = [:], recalls: Bool = true) throws {

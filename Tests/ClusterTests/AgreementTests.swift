@@ -73,10 +73,10 @@ extension RealProcesses {
         let cluster = try LocalCluster.up(nodes: 1, shards: 1, gateways: 1, "--replicas", "1")
         defer { cluster.end() }
         #expect(try cluster.addToGateway(1).sign(1, at: 17, wait: 0).status == 202)
-        try cluster.mustRun(["cluster", "kill", "gateway:1"])
+        try cluster.mustRun(["fault", "kill", "gateway:1"])
         _ = try cluster.startBanks("--latency", "0", "--decline", "0", "--from-start")
         try eventually("the approval") { cluster.text("agreements.csv").hasSuffix(",active\n") }
-        try cluster.mustRun(["cluster", "heal"])
+        try cluster.mustRun(["fault", "heal"])
         let institution = try cluster.gateway(as: 1)
         try eventually("the agreement") { try institution.statuses() == ["active"] }
     }

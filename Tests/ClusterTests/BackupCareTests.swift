@@ -26,31 +26,31 @@ extension RealProcesses {
         let backup = try cluster.start("backup", target)
         try eventually("the backup in the map") { try cluster.metrics(of: 3)["suanpan_map_number"] == 2 }
         try eventually("its age") { try cluster.run("cluster", "status").out.contains(/backup +[0-9]+ s old/) }
-        let forced = try cluster.run("cluster", "recover", "--copied-back", "--backup", target, "--accept-loss")
-        #expect(forced.failure == .recoveryRefused && forced.error.contains("cluster restore"), "\(forced)")
+        let forced = try cluster.run("admin", "recover", "--copied-back", "--backup", target, "--accept-loss")
+        #expect(forced.failure == .recoveryRefused && forced.error.contains("admin restore"), "\(forced)")
         try cluster.kill(.node(3))
         try cluster.awaitLeaders()
         for payment in payments[1...] { try #require(try cluster.submit(payment).code == 0) }
         try #require(try cluster.submit(Payment(sequence: 4, creditor: 999_999)).code == 1)
         try cluster.awaitPayments(3, inBackup: target)
         backup.end()
-        try cluster.mustRun(["cluster", "kill", "1,2"])
+        try cluster.mustRun(["fault", "kill", "1,2"])
         let disks = (1...2).map { "\(cluster.root)/old-\($0)" }
         for (node, disk) in zip(1...2, disks) {
             try FileManager.default.moveItem(atPath: "\(cluster.path)/node-\(node)/data", toPath: disk)
         }
         try cluster.restart(.node(3))
-        let asked = try cluster.run("cluster", "recover", "--accept-loss")
+        let asked = try cluster.run("admin", "recover", "--accept-loss")
         #expect(asked.failure == .recoveryRefused && asked.error.contains(target), "\(asked)")
 
-        try cluster.mustRun(["cluster", "recover", "--accept-loss", "--without-backup"])
-        try cluster.mustRun(["cluster", "resume-payments", "--force"])
+        try cluster.mustRun(["admin", "recover", "--accept-loss", "--without-backup"])
+        try cluster.mustRun(["admin", "reopen", "--force"])
         try #require(try cluster.submit(payments[1]).code == 0)
         _ = try cluster.start("backup", target)
         try cluster.awaitPayments(2, inBackup: target)
-        for (number, sources) in [disks, [target], [disks[0], target, "--kept", target]].enumerated() {
+        for (number, sources) in [disks, [target], [disks[0], target, "--backup", target]].enumerated() {
             let folder = "\(cluster.root)/lost-\(number)"
-            try cluster.mustRun(["cluster", "lost-payments", "--output", folder] + sources)
+            try cluster.mustRun(["admin", "lost-payments", "--out", folder] + sources)
             let names = try FileManager.default.contentsOfDirectory(atPath: folder).sorted()
             #expect(names == [1, 17, 2].map { "participant-\($0).csv" })
             for name in names {
@@ -60,7 +60,7 @@ extension RealProcesses {
                 #expect(rows.map { [$0[0], $0[6], $0[9]] } == expected, "\(sources)")
             }
         }
-        #expect(try cluster.run("cluster", "lost-payments", cluster.root, "-o", "\(cluster.root)/none").code == 2)
+        #expect(try cluster.run("admin", "lost-payments", cluster.root, "-o", "\(cluster.root)/none").code == 2)
     }
 
     @Test func aDeletedBackupIsFetchedAgainAndRestoredFromReadOnlyStorage() throws {
@@ -86,7 +86,7 @@ extension RealProcesses {
         try cluster.down()
         try FileManager.default.removeItem(atPath: "\(cluster.path)/node-1/data")
         let readOnly = #"mount --bind "$0" "$0" && mount -o remount,bind,ro "$0" && exec "$@""#
-        let command = [try LocalCluster.binary(), "cluster", "restore", target, "--accept-loss", "--dir", cluster.path]
+        let command = [try LocalCluster.binary(), "admin", "restore", target, "--accept-loss", "--dir", cluster.path]
         let restored = try cluster.launch(["unshare", "--mount", "sh", "-c", readOnly, target] + command).wait()
         try #require(restored.code == 0, "\(restored)")
         try cluster.upAgain()

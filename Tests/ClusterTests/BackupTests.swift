@@ -13,10 +13,10 @@ extension RealProcesses {
         let backup = try cluster.start("backup", target)
         try backup.awaitWhileRunning("a current backup") { backup.error.contains("is current") }
         try load.awaitMore(seconds: 2)
-        let living = try cluster.run("cluster", "restore", target, "--accept-loss")
+        let living = try cluster.run("admin", "restore", target, "--accept-loss")
         #expect(living.code == 1 && living.failure == .recoveryRefused, "\(living)")
 
-        try cluster.mustRun(["cluster", "kill", "1,2,3"])
+        try cluster.mustRun(["fault", "kill", "1,2,3"])
         load.interrupt()
         backup.end()
         try cluster.down()
@@ -25,14 +25,14 @@ extension RealProcesses {
         let file = URL(filePath: "\(target)/\(first)")
         let bytes = try Data(contentsOf: file)
         try (bytes.dropLast() + [~bytes.last!]).write(to: file)
-        let damaged = try cluster.run("cluster", "restore", target)
+        let damaged = try cluster.run("admin", "restore", target)
         #expect(damaged.code != 0 && damaged.error.contains(first), "\(damaged)")
         #expect(try cluster.run("audit", "--backup", target).code == 1)
         try bytes.write(to: file)
-        let preview = try cluster.run("cluster", "restore", target)
+        let preview = try cluster.run("admin", "restore", target)
         #expect(preview.code == 1 && preview.out.contains("the backup"), "\(preview)")
         // The new machines have other addresses than the backup knows.
-        try cluster.mustRun(["cluster", "restore", target, "--accept-loss", "--ports", "7000"])
+        try cluster.mustRun(["admin", "restore", target, "--accept-loss", "--ports", "7000"])
         try cluster.upAgain()
         #expect(try cluster.run("cluster", "status").out.contains(" 7011 "))
 
@@ -62,12 +62,12 @@ extension RealProcesses {
             let audit = try cluster.run("audit", "--backup", target, "--json")
             return audit.code == 0 && audit.json["payments"] as? Int == 1
         }
-        try cluster.mustRun(["cluster", "kill", "1,2"])
+        try cluster.mustRun(["fault", "kill", "1,2"])
         for node in 1...2 { try FileManager.default.removeItem(atPath: "\(cluster.path)/node-\(node)/data") }
         try cluster.restart(.node(3))
-        let recovered = try cluster.mustRun(["cluster", "recover", "--backup", target, "--accept-loss"])
+        let recovered = try cluster.mustRun(["admin", "recover", "--backup", target, "--accept-loss"])
         #expect(recovered.out.contains("the backup"), "\(recovered)")
-        try cluster.mustRun(["cluster", "resume-payments", "--force"])
+        try cluster.mustRun(["admin", "reopen", "--force"])
         let again = try cluster.submit(payment)
         #expect(again.json["status"] as? String == "duplicate", "\(again)")
         #expect(again.json["index"] as? Int == paid.json["index"] as? Int, "\(again)")

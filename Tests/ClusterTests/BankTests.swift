@@ -49,7 +49,7 @@ extension RealProcesses {
         #expect(outcomes == ["reserved", "reserved", "reserved", "permissionLimitExceeded"])
         let listed = try cluster.mustRun(["participants", "reservations", "17"])
         #expect(listed.error.contains("3 payments reserved, CNY 156.00 in all"), "\(listed)")
-        let cancelled = try cluster.mustRun(["participants", "cancel-reservations", "17", "--instructing", "1"])
+        let cancelled = try cluster.mustRun(["participants", "reservations", "--cancel", "17", "--instructing", "1"])
         #expect(cancelled.error.contains("2 payments cancelled, CNY 104.00 in all"), "\(cancelled)")
         #expect(try cluster.mustRun(["participants", "position", "17", "--json"]).json["reserved"] as? Int == 5_200)
         try cluster.expectValidAudit()
@@ -137,14 +137,14 @@ extension RealProcesses {
         let permissions = try cluster.run("participants", "list", "--permissions", "--csv")
         #expect(permissions.out.contains(",20000,0,1000000000000,active\n"), "\(permissions)")
 
-        let load = try cluster.run("load", "--rate", "500", "--duration", "2s", "--json")
+        let load = try cluster.run("load", "--rate", "500", "--for", "2s", "--json")
         #expect(Load.ends.contains(load.code) && load.error.contains("mix: clearing, because"), "\(load)")
         #expect(
             load.json["withAuthorisation"] as? Int ?? 0 > 500 && load.json["accepted"] as? Int ?? 0 > 500, "\(load)")
 
         // Without banks, the nodes go on.
-        try cluster.mustRun(["cluster", "kill", "banks"])
-        let silent = try cluster.run("load", "--rate", "100", "--duration", "3s")
+        try cluster.mustRun(["fault", "kill", "banks"])
+        let silent = try cluster.run("load", "--rate", "100", "--for", "3s")
         #expect(silent.error.contains("no bank responds"), "\(silent)")
         let stopped = try cluster.run("cluster", "status")
         #expect(stopped.code == 4 && stopped.out.contains(/\nbanks +stopped:/), "\(stopped)")
@@ -191,7 +191,7 @@ extension RealProcesses {
             "permissions.csv", "instructing,debtors,kinds,maximumAmountMinorUnits\n1,every bank,payments,500000000\n")
         try eventually("three participants answer") { try cluster.status().banks?.authorising == 3 }
         try cluster.mustRun(["participants", "certify", "1"])
-        let load = try cluster.run("load", "--rate", "200", "--duration", "2s", "--json")
+        let load = try cluster.run("load", "--rate", "200", "--for", "2s", "--json")
         #expect(Load.ends.contains(load.code) && load.json["accepted"] as? Int ?? 0 > 200, "\(load)")
     }
 }

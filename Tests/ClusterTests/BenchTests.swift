@@ -5,7 +5,7 @@ extension TimedProcesses {
     @Test func theBenchmark() throws {
         let bench = try DiskPlace()
         defer { bench.end() }
-        let outcome = try bench.start("--case", "batch-64", "--duration", "1s", "--json").wait()
+        let outcome = try bench.start("--case", "batch-64", "--for", "1s", "--json").wait()
         // On a busy machine the generator may be the bottleneck.
         #expect(Load.ends.contains(outcome.code), "\(outcome)")
         let runs = try #require(outcome.json["runs"] as? [[String: Any]], "\(outcome)")
@@ -53,7 +53,7 @@ extension TimedProcesses {
     @Test func aBankFailsUntilTheEnd() throws {
         let bench = try DiskPlace()
         defer { bench.end() }
-        let outcome = try bench.start("--case", "authorised-dead-bank", "--duration", "2s", "--json").wait(seconds: 120)
+        let outcome = try bench.start("--case", "authorised-dead-bank", "--for", "2s", "--json").wait(seconds: 120)
         let load = try #require((outcome.json["runs"] as? [[String: Any]])?.first?["load"] as? [String: Any])
         #expect(load["unknown"] as? Int == 0 && (load["apart"] as? [String: Any])?["debtorTimeout"] != nil, "\(load)")
     }
@@ -79,7 +79,7 @@ extension TimedProcesses {
     @Test func anInterruptedBenchmark() throws {
         let bench = try DiskPlace()
         defer { bench.end() }
-        let child = try bench.start("--case", "lone", "--duration", "60s", "--verbose")
+        let child = try bench.start("--case", "lone", "--for", "60s", "--verbose")
         try eventually("a second of the load") { child.error.contains(" 1 s:") }
         child.signal(SIGINT)
         let outcome = try child.wait()

@@ -37,16 +37,16 @@ extension RealProcesses {
 
         // The replica of the directory that is left has missed two changes, which some shards still have.
         let replicas = try cluster.status().directory.replicas
-        try cluster.mustRun(["cluster", "kill", "\(replicas[0])"])
+        try cluster.mustRun(["fault", "kill", "\(replicas[0])"])
         try block("import", file)
         try block("add", "21", "--token", "5")
         #expect(try pay() == stopped)
-        try cluster.mustRun(["cluster", "kill", "\(replicas[1]),\(replicas[2])"])
+        try cluster.mustRun(["fault", "kill", "\(replicas[1]),\(replicas[2])"])
         for node in replicas[1...] { try FileManager.default.removeItem(atPath: "\(cluster.path)/node-\(node)/data") }
         try cluster.mustRun(["cluster", "restart", "\(replicas[0])"])
-        let recovered = try cluster.mustRun(["cluster", "recover", "--accept-loss"])
+        let recovered = try cluster.mustRun(["admin", "recover", "--accept-loss"])
         #expect(recovered.out.contains("repeat the last changes of the directory"), "\(recovered)")
-        try cluster.mustRun(["cluster", "resume-payments", "--force"])
+        try cluster.mustRun(["admin", "reopen", "--force"])
         #expect(try block("list").contains(token), "the directory has recalled the blocks")
         try block("add", "21", "--account", "555", "--scope", "receiving")
         let status = try cluster.status()

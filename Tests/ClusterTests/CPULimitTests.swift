@@ -24,7 +24,7 @@ extension TimedProcesses {
         let throttled = try #require(try cluster.status().cpuLimit).throttledSeconds
         let before = try used()
         let began = ContinuousClock.now
-        let load = try cluster.run("load", "--max", "--duration", "3s")
+        let load = try cluster.run("load", "--rate", "max", "--for", "3s")
         let time = try used() - before
         let seconds = (ContinuousClock.now - began) / Duration.seconds(1)
         #expect(Load.ends.contains(load.code), "\(load)")

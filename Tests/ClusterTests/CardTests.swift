@@ -54,10 +54,10 @@ extension RealProcesses {
                 "certificates/card-issuer-3006.\(ending)",
                 String(contentsOfFile: "\(files)/gateway-server.\(ending)", encoding: .utf8))
         }
-        try cluster.mustRun(["cluster", "certificates", "renew", "participant-3006"])
+        try cluster.mustRun(["admin", "certificates", "renew", "participant-3006"])
         try eventually("the refusal") { cluster.text("logs/card-link.log").contains("hostname mismatch") }
         try pay("1.00").expect(1, "MS03")
-        try cluster.mustRun(["cluster", "certificates", "renew", "card-issuer-3006"])
+        try cluster.mustRun(["admin", "certificates", "renew", "card-issuer-3006"])
         try eventually("a payment") { try pay("1.00").code == 0 }
     }
 }

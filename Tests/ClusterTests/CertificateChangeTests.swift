@@ -4,7 +4,7 @@ import SuanpanTLS
 import SuanpanWire
 import Testing
 
-/// A line of `cluster certificates --json`.
+/// A line of `admin certificates --json`.
 private struct Certificate: Decodable {
     var name: String
     var authority: String?
@@ -13,7 +13,7 @@ private struct Certificate: Decodable {
 
 extension LocalCluster {
     private func certificates() throws -> [Certificate] {
-        let list = try mustRun(["cluster", "certificates", "--json"])
+        let list = try mustRun(["admin", "certificates", "--json"])
         return try JSONDecoder().decode([Certificate].self, from: Data(list.out.utf8))
     }
 
@@ -25,7 +25,7 @@ extension LocalCluster {
     }
 
     fileprivate func changeCertificates(_ flags: String...) throws -> Outcome {
-        try mustRun(["cluster", "certificates"] + flags)
+        try mustRun(["admin", "certificates"] + flags)
     }
 }
 
@@ -109,7 +109,7 @@ extension RealProcesses {
         defer { cluster.end() }
         let old = try cluster.onlyAuthority()
         try cluster.pause(.node(2))
-        let first = try cluster.start("cluster", "certificates", "new-authority")
+        let first = try cluster.start("admin", "certificates", "new-authority")
         try eventually("two authorities at the same time") {
             guard first.isRunning else { throw Failure("\(try first.wait())") }
             return cluster.text("certificates/ca.pem").components(separatedBy: "BEGIN CERTIFICATE").count == 3
@@ -148,7 +148,7 @@ extension RealProcesses {
         let flags = ["--nodes", "1", "--shards", "1", "--replicas", "1", "--participants", "30"]
         try cluster.mustRun(["cluster", "create"] + flags)
         func expect(_ flags: [String], _ code: Int32, _ text: String) throws {
-            let refused = try cluster.run(["cluster", "certificates"] + flags)
+            let refused = try cluster.run(["admin", "certificates"] + flags)
             #expect(refused.code == code && refused.error.contains(text) && refused.out.isEmpty, "\(refused)")
         }
         try expect(["renew", "particpant-7"], 64, "no certificate 'particpant-7': did you mean 'participant-7'?")

@@ -32,7 +32,7 @@ extension RealProcesses {
         let cluster = try LocalCluster.up(nodes: 1, shards: 1, "--replicas", "1")
         defer { cluster.end() }
         let older = cluster.text("certificates/revoked.pem")
-        try cluster.mustRun(["cluster", "certificates", "revoke", "participant-2"])
+        try cluster.mustRun(["admin", "certificates", "revoke", "participant-2"])
         try cluster.put("certificates/revoked.pem", older)
         let node = try cluster.node(1)
         kill(try #require(node.pid), SIGHUP)

@@ -77,7 +77,7 @@ extension TimedProcesses {
         let other = try cluster.run("chaos", "run", "leader-faults")
         #expect(other.code == 64 && other.error.contains("cluster of its own"), "\(other)")
         let flags = [
-            "--seed", "1", "--count", "2", "--duration", "10s", "--rate", "200", "--out", out, "--junit", junit,
+            "--seed", "1", "--count", "2", "--for", "10s", "--rate", "200", "--out", out, "--junit", junit,
         ]
         let outcome = try cluster.start(["chaos", "run", "--json"] + flags).wait(seconds: 240)
         #expect(try cluster.status().nodes.contains { $0.accepted ?? 0 > 0 }, "\(outcome)")
@@ -99,7 +99,7 @@ extension TimedProcesses {
         // A run that is inconclusive keeps its cluster.
         if outcome.code == 0 { #expect(!chaos.hasFile("cluster") && !chaos.hasFile("journal.jsonl")) }
 
-        let again = try chaos.place.launch([LocalCluster.binary(), "chaos", "check", chaos.run, "--json"]).wait()
+        let again = try chaos.place.launch([LocalCluster.binary(), "chaos", "report", chaos.run, "--json"]).wait()
         #expect(again.code == outcome.code, "\(again)")
         let faults = try #require(again.json["faults"] as? [[String: Any]], "\(again)")
         #expect(faults.map { $0["injected"] as? Bool } == [true, true], "\(again)")
@@ -141,8 +141,8 @@ extension RealProcesses {
             load: {rate: 500, steady: 2s}
             windows: 1s
             faults:
-              - {at: 2s, bank: 17, for: 2s}
-              - {at: 2s, centralBank: down, for: 4s}
+              - {at: 2s, kill: bank:17, for: 2s}
+              - {at: 2s, kill: central-bank, for: 4s}
 
             """
         let arguments = ["chaos", "run", try place.file("s.yaml", scenario), "--out", "\(place.root)/run", "--json"]

@@ -28,7 +28,7 @@ extension RealProcesses {
         // A payer scans the code of a merchant.
         let drawing = "\(cluster.root)/code.svg"
         let made = try cluster.mustRun([
-            "qr", "make", "--merchant", "5001", "--amount", "19.99", "--bill", "INV-1", "--svg", drawing, "--json",
+            "qr", "make", "--merchant", "5001", "--amount", "19.99", "--bill", "INV-1", "--out", drawing, "--json",
         ])
         let code = try #require(made.json["code"] as? String)
         #expect(FileManager.default.fileExists(atPath: drawing))

@@ -70,7 +70,7 @@ struct CommandTests {
 
     /// Whatever shows data takes `--json` as a flag, and its errors never reach standard output.
     @Test(arguments: [
-        ["cluster", "status"], ["cluster", "recover"], ["cluster", "faults"], ["cluster", "certificates"],
+        ["cluster", "status"], ["admin", "recover"], ["fault", "list"], ["admin", "certificates"],
         ["participants", "list"], ["window", "calendar"], ["load"], ["audit"], ["simulate", "bank"],
         ["payment", "17-1-20261123-1"],
         ["participants", "position", "17"], ["payment", "subscribe", "17"], ["payment", "refund", "17-1-20261123-1"],
@@ -105,7 +105,7 @@ struct CommandTests {
 
     /// Presses Tab at the end of a line.
     @Test(arguments: [
-        (["clu"], ["cluster"]), (["cluster", "kill", "a"], ["all"]), (["cluster", "cert"], ["certificates"]),
+        (["clu"], ["cluster"]), (["fault", "kill", "a"], ["all"]), (["cluster", "cert"], ["certificates"]),
         (["cluster", "up", "--log-level", "de"], ["debug"]), (["load", "--mix", ""], ["transfers", "clearing"]),
         (["load", "--credits", "a"], ["across"]), (["pay", "--kind", "pay"], ["payout"]),
         (["participants", "set", "17", "--status", "act"], ["active"]), (["bench", "--case", "lo"], ["lone", "long"]),

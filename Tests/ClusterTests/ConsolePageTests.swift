@@ -44,9 +44,9 @@ extension RealProcesses {
         console.signal(SIGINT)
         let end = try console.wait()
         #expect(end.code == 130 && end.error.contains("faults still active: kill of node 3"), "\(end)")
-        let faults = try cluster.run("cluster", "faults")
-        #expect(faults.out.contains("cluster heal") && faults.out.contains("kill of node 3"), "\(faults)")
-        try cluster.mustRun(["cluster", "heal"])
+        let faults = try cluster.run("fault", "list")
+        #expect(faults.out.contains("fault heal") && faults.out.contains("kill of node 3"), "\(faults)")
+        try cluster.mustRun(["fault", "heal"])
         try cluster.awaitHealth("healthy: ", code: 0)
     }
 

@@ -50,7 +50,7 @@ private struct DemoWindow {
 
     init(environment: String, flags: String) throws {
         cluster = try LocalCluster()
-        let demo = "'\(try LocalCluster.binary())' demo --rate 1000 --duration 3s --dir '\(cluster.directory)' \(flags)"
+        let demo = "'\(try LocalCluster.binary())' demo --rate 1000 --for 3s --dir '\(cluster.directory)' \(flags)"
         let script = "unset NO_COLOR; trap : INT; echo earlier; \(environment) \(demo); echo exit $?; read line"
         try tmux("new-session", "-d", "-x", "80", "-y", "24", "sh", "-c", script)
     }

@@ -68,7 +68,7 @@ extension RealProcesses {
             try #require(outcome.code == 0, "\(outcome)")
         }
         let seed = try cluster.node(1).listener
-        try run("cluster connect --seed \(seed.address):\(seed.port) --certificates \(cluster.root)")
+        try run("cluster connect --address \(seed.address):\(seed.port) --certificates \(cluster.root)")
         let exporter = try start("oversight export --admin 127.0.0.1:7390")
         #expect(try cluster.submit(Payment(sequence: 1, creditor: 2)).code == 0)
         try cluster.mustRun(["window", "cut-off"])
@@ -83,7 +83,7 @@ extension RealProcesses {
             lag = try Self.exportLag(cluster) ?? 0
             return lag > 0 && lag < before
         }
-        try cluster.mustRun(["cluster", "kill", "1"])
+        try cluster.mustRun(["fault", "kill", "1"])
         try eventually("a lag that grows") { try Self.exportLag(cluster) ?? 0 > lag + 3 }
     }
 
@@ -109,7 +109,7 @@ extension RealProcesses {
         // Whoever reads the alert does not have this variable.
         let program = ["env", "SUANPAN_DIR=\(cluster.directory)", try LocalCluster.binary()]
         let alerts = try cluster.launch(
-            program + ["cluster", "generate", "alerts", "--output", "\(cluster.root)/alerts"]
+            program + ["cluster", "generate", "alerts", "--out", "\(cluster.root)/alerts"]
         ).wait()
         #expect(alerts.code == 0, "\(alerts)")
         #expect(cluster.text("../alerts/alerts.yml").contains("suanpan settle --dir \(cluster.directory)\""))

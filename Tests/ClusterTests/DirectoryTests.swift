@@ -105,7 +105,7 @@ extension RealProcesses {
         try cluster.expectValidAudit()
 
         // Exit code 1 would say that the payment is rejected, although an earlier try may be accepted.
-        try cluster.mustRun(["cluster", "pause", "1"])
+        try cluster.mustRun(["fault", "pause", "1"])
         let retry = try cluster.run(
             "pay", "--id", "\(Payment(debtor: 17, sequence: 1).id)", "--creditor", "Twin", "--amount", "1.00")
         #expect(retry.code == 2 && retry.error.contains("--creditor 'Twin' cannot be looked up"), "\(retry)")

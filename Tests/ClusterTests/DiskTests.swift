@@ -105,7 +105,7 @@ extension RealProcesses {
         // A checkpoint is due after 128 MiB of entries, a million payments. A slow machine needs several loads.
         var payments = 0
         try eventually("more than a million payments", seconds: 120) {
-            let load = try cluster.run("load", "--rate", "200000", "--batch", "2000", "--duration", "7s", "--json")
+            let load = try cluster.run("load", "--rate", "200000", "--batch", "2000", "--for", "7s", "--json")
             #expect(Load.ends.contains(load.code), "\(load)")
             payments += load.json["accepted"] as? Int ?? 0
             return payments > 1_100_000
@@ -188,7 +188,7 @@ extension RealProcesses {
             """
         try cluster.awaitHealth(degraded, code: 4)
         try cluster.expectOut(1, of: ["directory", "1"], why: "its disk is full")
-        let load = try cluster.start("load", "--rate", "100", "--duration", "3s")
+        let load = try cluster.start("load", "--rate", "100", "--for", "3s")
         try eventually("the load says why nothing is decided") { load.error.contains("disk full on node 1") }
         let refused = try cluster.run(["pay", "--json", "--timeout", "2s"] + Payment(sequence: 2).arguments)
         #expect(refused.code != 0 && refused.out.contains("diskFull"), "\(refused)")

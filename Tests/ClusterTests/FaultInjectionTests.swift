@@ -14,7 +14,7 @@ extension RealProcesses {
         }
         func report() throws -> NodeFaultReport? { try cluster.report(of: cluster.node(victim))?.faults }
 
-        let cut = try cluster.mustRun(["cluster", "partition", "\(victim)"])
+        let cut = try cluster.mustRun(["fault", "partition", "\(victim)"])
         #expect(cut.out.contains("partition between node \(victim) and all others"), "\(cut)")
         let sample = "suanpan_fault_active{kind=\"partition\",peer=\"\(victim == 1 ? 2 : 1)\"}"
         #expect(try cluster.metrics(of: victim)[sample] == 1)
@@ -28,10 +28,10 @@ extension RealProcesses {
         let status = try cluster.run("cluster", "status")
         #expect(status.out.contains("fault injection, partition between"), "\(status)")
 
-        let heal = try cluster.mustRun(["cluster", "heal"])
+        let heal = try cluster.mustRun(["fault", "heal"])
         #expect(heal.out.contains("ended: partition between"), "\(heal)")
         try cluster.awaitCaughtUp()
-        #expect(try cluster.mustRun(["cluster", "faults", "--json"]).out == "[]\n")
+        #expect(try cluster.mustRun(["fault", "list", "--json"]).out == "[]\n")
     }
 
     @Test func killedAndPausedNodesComeBackByThemselves() throws {
@@ -47,16 +47,16 @@ extension RealProcesses {
             try cluster.awaitCaughtUp()
             #expect(try (cluster.node(2).pid == before) == (fault == "pause"))
         }
-        let banks = try cluster.mustRun(["cluster", "kill", "banks", "--for", "100ms"])
+        let banks = try cluster.mustRun(["fault", "kill", "banks", "--for", "100ms"])
         #expect(banks.out.hasSuffix("ended: outage of all banks\n"), "\(banks)")
-        #expect(try cluster.mustRun(["cluster", "faults", "--json"]).out == "[]\n")
+        #expect(try cluster.mustRun(["fault", "list", "--json"]).out == "[]\n")
     }
 
     @Test func aFaultEndsWhenItsTerminalCloses() throws {
         let cluster = try LocalCluster.up(nodes: 3, shards: 1)
         defer { cluster.end() }
         func closeTerminal(_ start: [String], seconds: Int) throws -> Outcome {
-            let fault = ["cluster", "power-off", "2", "--for", "\(seconds)s", "--dir", cluster.directory]
+            let fault = ["fault", "power-off", "2", "--for", "\(seconds)s", "--dir", cluster.directory]
             let command = try cluster.launch(start + [LocalCluster.binary()] + fault)
             try eventually("node 2 has no power") { command.error.contains("lasts \(seconds)s") }
             command.signal(SIGHUP)
@@ -72,22 +72,22 @@ extension RealProcesses {
         let cluster = try LocalCluster.up(nodes: 3, shards: 1)
         defer { cluster.end() }
         let before = try #require(try cluster.node(2).pid)
-        let command = try cluster.start("cluster", "power-off", "2", "--for", "60s")
+        let command = try cluster.start("fault", "power-off", "2", "--for", "60s")
         try eventually("node 2 has no power") { command.error.contains("power-off of node 2") }
         #expect(try cluster.node(2).state == "paused")
         command.signal(SIGKILL)
         _ = try command.wait()
-        try eventually("the end of the fault") { try cluster.run("cluster", "faults").out == "no injected faults\n" }
+        try eventually("the end of the fault") { try cluster.run("fault", "list").out == "no injected faults\n" }
         try cluster.awaitCaughtUp()
         #expect(try cluster.node(2).pid != before)
 
         // Network, disk and clock faults need nodes that allow them. The message has the command for this.
-        let refused = try cluster.run("cluster", "disk", "3", "--stall")
+        let refused = try cluster.run("fault", "disk", "3", "--stall")
         #expect(refused.code == 78, "\(refused)")
         #expect(refused.error.contains("'suanpan cluster restart 3 --allow-faults --dir "), "\(refused)")
         try cluster.mustRun(["cluster", "restart", "3", "--allow-faults"])
-        try cluster.mustRun(["cluster", "disk", "3", "--stall"])
-        let other = try cluster.run("cluster", "clock", "1", "--ahead", "3s")
+        try cluster.mustRun(["fault", "disk", "3", "--stall"])
+        let other = try cluster.run("fault", "clock", "1", "--ahead", "3s")
         #expect(other.failure == .faultsDisabled, "\(other)")
     }
 
@@ -99,11 +99,11 @@ extension RealProcesses {
                 "pay", "--debtor", "\(debtor)", "--creditor", "2", "--amount", "1.00", "--currency", "CNY",
                 "--authorise", "--wait", "10s")
         }
-        try cluster.mustRun(["cluster", "kill", "bank:17"])
+        try cluster.mustRun(["fault", "kill", "bank:17"])
         #expect(try cluster.status().banks?.authorising == 29)
         try eventually("a timeout at bank 17") { try pay(debtor: 17).out.contains("AB11") }
         try eventually("an approval by bank 18") { try pay(debtor: 18).code == 0 }
-        try cluster.mustRun(["cluster", "heal"])
+        try cluster.mustRun(["fault", "heal"])
         try eventually("an approval by bank 17") { try pay(debtor: 17).code == 0 }
     }
 }

@@ -118,7 +118,7 @@ extension RealProcesses {
         let bank = try cluster.gateway(as: 3001)
         let file = "logs/gateway-1-requests.log"
         try #require(truncate("\(cluster.path)/\(file)", 17 << 20) == 0)
-        try cluster.mustRun(["cluster", "lose-response"])
+        try cluster.mustRun(["fault", "lose-response"])
         let order = #"{"amount": "1", "currency": "CNY", "creditor": {"participant": 3002}}"#
         #expect(try bank.put("/v1/payments/\(bank.id("Zoe"))", order).status == 0)
         let items = ["66", "9999000043"].map { account in
@@ -152,7 +152,7 @@ extension RealProcesses {
         let pid = try cluster.node(1).pid
         #expect(try cluster.mustRun(up + ["--card-link"]).json["isCardLinkReady"] as? Bool == true)
         #expect(try cluster.node(1).pid == pid)
-        try cluster.mustRun(["cluster", "disk", "1", "--slow", "1ms"])
+        try cluster.mustRun(["fault", "disk", "1", "--slow", "1ms"])
         try cluster.run("cluster", "up", "--nodes", "3").expect(78, "--nodes (it has 1)")
         try cluster.down()
         try cluster.mustRun(up)

@@ -70,7 +70,7 @@ struct GatewayConsentTests {
 
         // A gateway that starts refuses an older revocation list.
         let lists = cluster.text("certificates/revoked.pem")
-        try cluster.mustRun(["cluster", "certificates", "revoke", "participant-3002"])
+        try cluster.mustRun(["admin", "certificates", "revoke", "participant-3002"])
         try eventually("the revocation") { try other.get("/v1/windows").status == 0 }
         try lists.write(toFile: "\(cluster.path)/certificates/revoked.pem", atomically: true, encoding: .utf8)
         let started = try cluster.run(["gateway", "--number", "2", "--port", "0"])

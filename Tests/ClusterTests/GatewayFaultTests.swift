@@ -11,7 +11,7 @@ extension RealProcesses {
         let body = #"{"amount": "5200", "currency": "CNY", "creditor": {"participant": 3002}}"#
 
         // The count holds for both gateways together, and the payment is made.
-        try cluster.mustRun(["cluster", "lose-response", "--count", "2"])
+        try cluster.mustRun(["fault", "lose-response", "--count", "2"])
         #expect(try payers[0].put(path, body).status == 0)
         #expect(try payers[0].get(path).json["status"] as? String == "accepted")
         #expect(try payers[1].put(path, body).status == 0)
@@ -24,15 +24,15 @@ extension RealProcesses {
         #expect(try payers[0].get("/v1/caller").status == 200)
         #expect(try (1...4).map { _ in try payers[0].put(path, body).status } == [0, 429, 503, 200])
 
-        try cluster.mustRun(["cluster", "delay-response", "--delay", "1s"])
+        try cluster.mustRun(["fault", "delay-response", "--delay", "1s"])
         let start = ContinuousClock.now
         #expect(try payers[0].put(path, body).status == 200 && start.duration(to: .now) >= .seconds(1))
 
-        try cluster.mustRun(["cluster", "repeat-events"])
+        try cluster.mustRun(["fault", "repeat-events"])
         let payee = try cluster.gateway(as: 3002)
         for count in [2, 1] { #expect(try (payee.get("/v1/events?wait=30").json["events"] as? [Any])?.count == count) }
         for command in ["pause", "unpause"] { try cluster.mustRun(["cluster", command, "gateway:1"]) }
-        try eventually("the faults end") { try cluster.mustRun(["cluster", "faults"]).out.contains("no injected") }
+        try eventually("the faults end") { try cluster.mustRun(["fault", "list"]).out.contains("no injected") }
 
         let arguments = ["chaos", "run", "integration", "--dir", cluster.directory, "--out", "\(cluster.root)/run"]
         let idle = try cluster.launch([LocalCluster.binary()] + arguments + ["--json", "--", "echo"]).wait(seconds: 120)

@@ -59,7 +59,7 @@ extension RealProcesses {
         let debit = try cluster.run(
             ["pay", "--authorise", "--wait", "20s"] + Payment(debtor: 18, sequence: 1, amount: 50_000).arguments)
         #expect(debit.code == 1 && debit.out.contains("debtorTimeout"), "\(debit)")
-        let load = try cluster.run("load", "--rate", "500", "--duration", "1s", "--mix", "transfers")
+        let load = try cluster.run("load", "--rate", "500", "--for", "1s", "--mix", "transfers")
         #expect([0, 3].contains(load.code), "\(load)")
         #expect(try cluster.position(of: 18) == (100, 0))
 
@@ -70,10 +70,10 @@ extension RealProcesses {
         try cluster.put("gateway.yaml", good.replacing("  - {id: 18, standIn: false}\n", with: ""))
         try eventually("the end of participant 18") { try bank.pay("2").status == 403 }
 
-        try cluster.mustRun(["cluster", "certificates", "new-authority"])
+        try cluster.mustRun(["admin", "certificates", "new-authority"])
         let other = try cluster.gateway(as: 3001)
         try eventually("the new authority") { try other.pay("3").json["status"] as? String == "accepted" }
-        try cluster.mustRun(["cluster", "certificates", "revoke", "participant-3001"])
+        try cluster.mustRun(["admin", "certificates", "revoke", "participant-3001"])
         try eventually("the revocation") { try other.get("/v1/caller").status == 0 }
     }
 

@@ -53,7 +53,7 @@ extension RealProcesses {
         }
         let (revoked, waiting) = (try poll(as: 3002), try poll(as: 3001))
         try awaitOpenRequests(2)
-        try cluster.mustRun(["cluster", "certificates", "revoke", "participant-3002"])
+        try cluster.mustRun(["admin", "certificates", "revoke", "participant-3002"])
         #expect(try revoked.wait().code != 0)
         let again = try curl(as: 3002, "/v1/windows").wait()
         #expect(again.error.contains("revoked"), "\(again)")

@@ -12,11 +12,11 @@ extension RealProcesses {
         let load = try Load(cluster, rate: 100, seconds: 600)
         try load.awaitSecond(1)
 
-        let preview = try cluster.mustRun(["cluster", "add-node", "--count", "3", "--dry-run"])
+        let preview = try cluster.mustRun(["admin", "add-node", "--count", "3", "--dry-run"])
         #expect(preview.out.contains("3 moves") && cluster.text("node-4/node.yaml").isEmpty, "\(preview)")
-        let added = try cluster.start("cluster", "add-node", "--count", "3", "--json").wait(seconds: 120)
+        let added = try cluster.start("admin", "add-node", "--count", "3", "--json").wait(seconds: 120)
         try #require(added.code == 0 && added.json["added"] as? [Int] == [4, 5, 6], "\(added)")
-        let left = try cluster.start("cluster", "decommission", "1,2", "3").wait(seconds: 120)
+        let left = try cluster.start("admin", "decommission", "1,2", "3").wait(seconds: 120)
         try #require(left.code == 0 && left.out.contains("node-3/data"), "\(left)")
         try cluster.mustRun(["cluster", "status", "--wait", "30s"])
         let status = try cluster.status()
@@ -59,11 +59,11 @@ extension RealProcesses {
             let isClean = (cluster.text("node-4/node.yaml") + cluster.text("certificates/node-4.pem")).isEmpty
             #expect(isClean && cluster.processes.count == 4, sourceLocation: sourceLocation)
         }
-        func add(_ flags: String...) throws -> Outcome { try cluster.run(["cluster", "add-node"] + flags) }
+        func add(_ flags: String...) throws -> Outcome { try cluster.run(["admin", "add-node"] + flags) }
         expectRefusal("node 2 exists", try add("--id", "2"))
         expectRefusal("does not reply", try add("--address", "127.77.9.9:9"))
-        expectRefusal("too few connected nodes", try cluster.run("cluster", "decommission", "3"))
-        expectRefusal("there is no node 7", try cluster.run("cluster", "decommission", "7"))
+        expectRefusal("too few connected nodes", try cluster.run("admin", "decommission", "3"))
+        expectRefusal("there is no node 7", try cluster.run("admin", "decommission", "7"))
 
         let other = try LocalCluster.up(nodes: 1, shards: 1, "--replicas", "1")
         defer { other.end() }
@@ -71,9 +71,9 @@ extension RealProcesses {
         other.end()
 
         let second = try cluster.holding("certificates/lock") {
-            let second = try cluster.start("cluster", "add-node")
+            let second = try cluster.start("admin", "add-node")
             try second.awaitWhileRunning("the preview") { second.out.contains("new") }
-            try cluster.mustRun(["cluster", "dead-after", "1h"])
+            try cluster.mustRun(["admin", "dead-after", "1h"])
             return second
         }
         expectRefusal("another operator", try second.wait())
@@ -81,28 +81,28 @@ extension RealProcesses {
         // A spare that somebody else starts, in the city of node 3.
         let (city, port) = (try cluster.node(3).city, try cluster.node(3).listener.port)
         let flags = ["--address", "127.77.9.1:\(port + 4)", "--city", city, "--no-rebalance"]
-        let prepared = try cluster.mustRun(["cluster", "prepare-node"] + flags)
-        #expect(prepared.out.contains("suanpan cluster add-node --id 4"), "\(prepared)")
+        let prepared = try cluster.mustRun(["admin", "add-node", "--prepare"] + flags)
+        #expect(prepared.out.contains("suanpan admin add-node --id 4"), "\(prepared)")
         _ = try cluster.launch([LocalCluster.binary(), "node", "--config", "\(cluster.directory)/node-4/node.yaml"])
-        try eventually("the spare is added") { try cluster.run(["cluster", "add-node"] + flags).code == 0 }
-        let crowded = try cluster.run("cluster", "decommission", "1")
+        try eventually("the spare is added") { try cluster.run(["admin", "add-node"] + flags).code == 0 }
+        let crowded = try cluster.run("admin", "decommission", "1")
         #expect(crowded.code == 1 && crowded.error.contains("fewer cities"), "\(crowded)")
 
         // Ctrl-C ends only the command.
         try cluster.kill(.node(3))
-        let rebalance = try cluster.start("cluster", "rebalance")
+        let rebalance = try cluster.start("admin", "rebalance")
         try rebalance.awaitWhileRunning("the blocker") { rebalance.error.contains("waits for node 3") }
         rebalance.signal(SIGINT)
         let interrupted = try rebalance.wait()
         #expect(interrupted.code == 130 && interrupted.error.contains("cancel-rebalance"), "\(interrupted)")
         try eventually("the status says why") { try cluster.run("cluster", "status").out.contains("waits for node 3") }
-        #expect(try cluster.mustRun(["cluster", "cancel-rebalance"]).out.contains("cancelled"))
+        #expect(try cluster.mustRun(["admin", "rebalance", "--cancel"]).out.contains("cancelled"))
 
-        try cluster.mustRun(["cluster", "dead-after", "2s"])
+        try cluster.mustRun(["admin", "dead-after", "2s"])
         let healed = try cluster.mustRun(["cluster", "status", "--wait", "50s"])
         #expect(healed.out.contains(/dead +node 3/), "\(healed)")
         try eventually("topology.yaml follows") { !cluster.text("topology.yaml").contains(/nodes: \[.*3.*\]/) }
-        try cluster.mustRun(["cluster", "decommission", "3"])
+        try cluster.mustRun(["admin", "decommission", "3"])
         #expect(try cluster.status().nodes.map(\.id) == [1, 2, 4])
         #expect(try cluster.submit(Payment(sequence: 1)).code == 0)
     }

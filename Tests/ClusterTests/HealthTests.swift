@@ -15,15 +15,15 @@ extension RealProcesses {
         try cluster.mustRun(["settle"])
         try cluster.awaitHealth("healthy: ", code: 0)
 
-        try cluster.mustRun(["cluster", "clock", "1", "--ahead", "240h"])
+        try cluster.mustRun(["fault", "clock", "1", "--ahead", "240h"])
         try cluster.awaitHealth("degraded: the clock of node 1 has jumped by ", code: 4)
         try cluster.restart(.node(1))
         try cluster.awaitHealth("down: the directory and shard 1 cannot clear payments\n", code: 5)
         let refused = try cluster.run(
-            "window", "calendar", "confirm", "--date", Payment(sequence: 1).id.day.compactText)
+            "window", "calendar", "confirm", "--day", Payment(sequence: 1).id.day.compactText)
         let date = try #require(refused.error.firstMatch(of: /shows\s+([0-9]{8})/), "\(refused)").1
         #expect(refused.code == 1)
-        try cluster.mustRun(["window", "calendar", "confirm", "--date", String(date)])
+        try cluster.mustRun(["window", "calendar", "confirm", "--day", String(date)])
         try cluster.awaitHealth("healthy: ", code: 0)
     }
 
@@ -31,12 +31,12 @@ extension RealProcesses {
         let cluster = try LocalCluster.up(nodes: 1, shards: 1, banksAuthorise: true, gateways: 1, "--card-link")
         defer { cluster.end() }
         for (target, text) in [("banks", "the simulated banks are stopped"), ("gateway:1", "gateway 1 is stopped")] {
-            try cluster.mustRun(["cluster", "kill", target])
+            try cluster.mustRun(["fault", "kill", target])
             try cluster.awaitHealth("degraded: \(text)", code: 4)
             #expect(try cluster.run("cluster", "status", "--json").json["health"] as? String == "degraded")
             // A restart does not wait for them.
             try cluster.restart(.node(1))
-            try cluster.mustRun(["cluster", "heal"])
+            try cluster.mustRun(["fault", "heal"])
             try cluster.awaitHealth("healthy: ", code: 0)
         }
         // The card link cannot start while a directory is in the place of its lock.
@@ -72,7 +72,7 @@ extension RealProcesses {
 
         // Two nodes are the last quorum.
         let warning = "the directory and shards 1 2 will have no quorum: payments wait until the fault is over"
-        let paused = try cluster.run("cluster", "pause", "2")
+        let paused = try cluster.run("fault", "pause", "2")
         #expect(paused.code == 0 && paused.error.contains(warning), "\(paused)")
         try cluster.resume(.node(2))
         for node in [1, 2] { try cluster.cut(3, node, false) }
@@ -82,9 +82,9 @@ extension RealProcesses {
             cluster.log(of: 3).contains("event=leaders_restored")
         }
 
-        let load = try cluster.start("load", "--rate", "200", "--duration", "5s")
+        let load = try cluster.start("load", "--rate", "200", "--for", "5s")
         try eventually("a second of the load") { load.error.contains("1 s: ") }
-        let killed = try cluster.run("cluster", "kill", "2,3")
+        let killed = try cluster.run("fault", "kill", "2,3")
         #expect(killed.code == 0 && killed.error.contains(warning), "\(killed)")
         try cluster.awaitHealth("down: the directory and shards 1 2 cannot clear payments\n", code: 5)
         try eventually("the load says why nothing is decided") { load.error.contains("no leader for shards 1, 2") }

@@ -31,7 +31,7 @@ struct HelpTests {
         // These serve until they are stopped, or their output is a screen, a document, or another program's.
         let exempt: Set = [
             "node", "gateway run", "gateway card-link run", "backup run", "console", "simulate issuer", "demo",
-            "chaos preview", "chaos report", "cluster run",
+            "chaos run --dry-run", "chaos report", "cluster run",
         ]
         #expect(Set(without.map { $0.path.joined(separator: " ") }).subtracting(exempt) == [])
     }

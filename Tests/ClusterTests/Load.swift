@@ -14,7 +14,7 @@ final class Load {
         journal = "\(cluster.root)/journal-\(seed).jsonl"
         series = "\(cluster.root)/series-\(seed).csv"
         child = try cluster.start(
-            "load", "--rate", "\(rate)", "--duration", "\(seconds)s", "--batch", "16", "--seed", "\(seed)", "--json",
+            "load", "--rate", "\(rate)", "--for", "\(seconds)s", "--batch", "16", "--seed", "\(seed)", "--json",
             "--journal", journal, "--series", series)
     }
 

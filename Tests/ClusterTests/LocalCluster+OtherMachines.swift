@@ -25,7 +25,7 @@ extension LocalCluster {
 
     /// Makes files from the cluster's topology, beside the cluster's directory.
     func generate(_ kind: String) throws -> Outcome {
-        let flags = ["--topology", "\(directory)/topology.yaml", "--output", "\(root)/\(kind)"]
+        let flags = ["--topology", "\(directory)/topology.yaml", "--out", "\(root)/\(kind)"]
         return try launch([Self.binary(), "cluster", "generate", kind] + flags).wait()
     }
 }

@@ -60,7 +60,7 @@ final class LocalCluster {
     func closeYesterday() throws {
         let midnight = Payment(sequence: 1).id.day.start(offsetMinutes: 480)
         guard Date().timeIntervalSince1970 < Double(midnight.milliseconds) / 1_000 + 2 * 3_600 else { return }
-        try mustRun(["cluster", "clock", "1", "--ahead", "2h"])
+        try mustRun(["fault", "clock", "1", "--ahead", "2h"])
         try restart(.node(1))
     }
 
@@ -88,7 +88,7 @@ final class LocalCluster {
             trap '' INT TERM HUP
             echo held
             cat >/dev/null
-            "$0" cluster kill all --dir "$1/cluster" >/dev/null 2>&1
+            "$0" fault kill all --dir "$1/cluster" >/dev/null 2>&1
             "$0" cluster down --dir "$1/cluster" >/dev/null 2>&1
             if [ -n "$2" ]; then umount -l "$1/cluster"; fi
             rm -rf "$1"
@@ -209,13 +209,13 @@ final class LocalCluster {
 
     func kill(_ target: Target) throws {
         try eventually("the kill of \(target)") {
-            let outcome = try run("cluster", "kill", "\(target)")
+            let outcome = try run("fault", "kill", "\(target)")
             guard outcome.code == 0 || outcome.failure == .noSuchTarget else { throw Failure("\(outcome)") }
             return outcome.code == 0
         }
     }
 
-    func pause(_ target: Target) throws { try mustRun(["cluster", "pause", "\(target)"]) }
+    func pause(_ target: Target) throws { try mustRun(["fault", "pause", "\(target)"]) }
     func resume(_ target: Target) throws { try mustRun(["cluster", "unpause", "\(target)"]) }
     func restart(_ target: Target) throws { try mustRun(["cluster", "restart", "\(target)"]) }
     func down() throws { try mustRun(["cluster", "down"]) }

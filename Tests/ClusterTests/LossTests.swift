@@ -26,11 +26,11 @@ extension RealProcesses {
         try cluster.mustRun(["settle"])
         #expect(try cluster.centralBank() == [creditor: 5_100, 17: 0])
         let follower = try cluster.start("settle", "--follow")
-        try cluster.mustRun(["cluster", "kill", lost.map { "\($0)" }.joined(separator: ",")])
+        try cluster.mustRun(["fault", "kill", lost.map { "\($0)" }.joined(separator: ",")])
         for node in lost { try FileManager.default.removeItem(atPath: "\(cluster.path)/node-\(node)/data") }
         try cluster.restart(.node(kept))
-        try cluster.mustRun(["cluster", "recover", "--accept-loss"])
-        try cluster.mustRun(["cluster", "resume-payments", "--force"])
+        try cluster.mustRun(["admin", "recover", "--accept-loss"])
+        try cluster.mustRun(["admin", "reopen", "--force"])
         #expect(try cluster.run("cluster", "status").out.contains("the difference after the loss is not booked"))
 
         let shown = try cluster.run("settle", "--confirm", "0000000000000000")

@@ -45,7 +45,7 @@ extension RealProcesses {
         try exporter.awaitWhileRunning("window 1") { exporter.out.contains("window 1 is complete: 4 outcomes") }
 
         try restartAll(meanwhile: "rm -r data; mv old data")
-        try cluster.mustRun(["cluster", "recover", "--accept-loss", "--copied-back"])
+        try cluster.mustRun(["admin", "recover", "--accept-loss", "--copied-back"])
         let new = [20, 100, 200, 300, 400, 500]
         try pay(new)
         try cluster.mustRun(["window", "cut-off"])

@@ -13,13 +13,13 @@ extension RealProcesses {
         // After a first cut, node 2 goes on in a second segment. Filling the first one would take 64 MB.
         try cluster.kill(.node(2))
         try cut(segment(1))
-        try cluster.mustRun(["cluster", "heal"])
+        try cluster.mustRun(["fault", "heal"])
         try cluster.awaitHealth("healthy: ", code: 0)
 
         try cluster.kill(.node(3))
         try cluster.awaitLeaders()
         for sequence: UInt64 in 1...10 { try #require(cluster.submit(Payment(sequence: sequence)).code == 0) }
-        try cluster.mustRun(["cluster", "kill", "1,2"])
+        try cluster.mustRun(["fault", "kill", "1,2"])
         if isRemoved { try FileManager.default.removeItem(atPath: segment(2)) } else { try cut(segment(2)) }
         try cluster.mustRun(["cluster", "restart", "2,3"])
         try eventually("both nodes give up on a leader") {
@@ -60,13 +60,13 @@ extension RealProcesses {
         func pay(_ numbers: ClosedRange<UInt64>) throws {
             for number in numbers { try #require(cluster.submit(Payment(sequence: number)).code == 0) }
         }
-        try cluster.mustRun(["cluster", "kill", "all"])
+        try cluster.mustRun(["fault", "kill", "all"])
         try files.copyItem(atPath: data, toPath: data + ".image")
         try cluster.mustRun(["cluster", "restart", "1,2"])
         try pay(1...10)
         // A replica notes on its disk once a second what is committed, and shows that nowhere.
         Thread.sleep(forTimeInterval: 2)
-        try cluster.mustRun(["cluster", "kill", "1,2"])
+        try cluster.mustRun(["fault", "kill", "1,2"])
         try files.removeItem(atPath: data)
         try files.moveItem(atPath: data + ".image", toPath: data)
         try cluster.mustRun(["cluster", "restart", "2,3"])
@@ -84,8 +84,8 @@ extension RealProcesses {
         let branches = try cluster.run("audit", "--json").json["branches"] as? [[String: Any]]
         #expect(branches?.map { ($0["payments"] as? [Any])?.count } == [4, 10])
 
-        #expect(try cluster.run("cluster", "recover").out.contains("given up on"))
-        try cluster.mustRun(["cluster", "recover", "--accept-loss"])
+        #expect(try cluster.run("admin", "recover").out.contains("given up on"))
+        try cluster.mustRun(["admin", "recover", "--accept-loss"])
         try cluster.settleDifference()
         try cluster.kill(.node(1))
         try files.moveItem(atPath: "\(cluster.path)/node-1/data", toPath: "\(cluster.root)/kept")
@@ -101,7 +101,7 @@ extension RealProcesses {
         try #require(cluster.submit(payment).code == 0)
         try eventually("a second segment", seconds: 120) {
             try cluster.mustRun([
-                "load", "--rate", "200000", "--batch", "1000", "--duration", "2s", "--mix", "transfers",
+                "load", "--rate", "200000", "--batch", "1000", "--for", "2s", "--mix", "transfers",
             ])
             return FileManager.default.fileExists(atPath: "\(data)/segment-0000000002.log")
         }
@@ -111,7 +111,7 @@ extension RealProcesses {
         try file.write(contentsOf: [payment.idBytes[0] ^ 1])
         try file.close()
         func scrub() throws -> [Int?]? {
-            let text = try cluster.mustRun(["cluster", "scrub", "--json"]).out
+            let text = try cluster.mustRun(["admin", "scrub", "--json"]).out
             return try (JSONSerialization.jsonObject(with: Data(text.utf8)) as? [[String: Any]])?.map {
                 $0["damaged"] as? Int
             }

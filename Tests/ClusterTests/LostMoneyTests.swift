@@ -17,7 +17,7 @@ extension RealProcesses {
         let agent = try #require(cluster.text("central-bank.json").firstMatch(of: /"agent": ?(\d+)/)).1
         let certificate = "\(cluster.path)/certificates/participant-\(agent).pem"
         try FileManager.default.moveItem(atPath: certificate, toPath: "\(cluster.root)/agent.pem")
-        let recovered = try cluster.mustRun(["cluster", "recover", "--accept-loss"])
+        let recovered = try cluster.mustRun(["admin", "recover", "--accept-loss"])
         #expect(recovered.error.contains("resume-payments"), "\(recovered)")
         let status = try cluster.run("cluster", "status")
         #expect(status.code == 5 && status.out.contains("withdrawals") && status.out.contains("second"), "\(status)")
@@ -25,14 +25,14 @@ extension RealProcesses {
         try eventually("a second voter") {
             try !cluster.run("cluster", "status", "--json").out.contains("voterAwaited")
         }
-        let forced = try cluster.run("cluster", "resume-payments", "--force")
+        let forced = try cluster.run("admin", "reopen", "--force")
         #expect(forced.code != 0 && forced.error.contains("--without-withdrawals"), "\(forced)")
         let early = try cluster.run(["pay", "--timeout", "1s"] + Payment(sequence: 1, amount: 50_000).arguments)
         #expect(early.code != 0, "\(early)")
         #expect(try cluster.money(of: 17) == 50_000 && cluster.position(of: 17).debits == 0)
 
         try FileManager.default.moveItem(atPath: "\(cluster.root)/agent.pem", toPath: certificate)
-        try cluster.mustRun(["cluster", "resume-payments"])
+        try cluster.mustRun(["admin", "reopen"])
         try cluster.expectEmptyBank()
         try cluster.restart(.node(2))
         try cluster.awaitCaughtUp()
@@ -51,20 +51,20 @@ extension RealProcesses {
         try cluster.pay([Payment(debtor: 18, sequence: 1, creditor: 2, amount: 700)])
         for window in 1...70 {
             try cluster.mustRun(["window", "cut-off"])
-            if window % 35 == 0 { try cluster.mustRun(["settle", "--file", file]) }
+            if window % 35 == 0 { try cluster.mustRun(["settle", "--out", file]) }
         }
         try cluster.down()
         try FileManager.default.removeItem(atPath: "\(cluster.path)/node-1/data")
 
-        let preview = try cluster.run("cluster", "restore", saved)
+        let preview = try cluster.run("admin", "restore", saved)
         #expect(preview.failure == .notConfirmed && preview.error.contains("windows 1 to 70"), "\(preview)")
-        try cluster.mustRun(["cluster", "restore", saved, "--accept-loss"])
+        try cluster.mustRun(["admin", "restore", saved, "--accept-loss"])
         try cluster.upAgain()
         try cluster.expectEmptyBank()
         try cluster.settleDifference()
         try cluster.pay([Payment(debtor: 18, sequence: 2, creditor: 2, amount: 30)])
         try cluster.mustRun(["window", "cut-off"])
-        let settled = try cluster.mustRun(["settle", "--file", file])
+        let settled = try cluster.mustRun(["settle", "--out", file])
         #expect(settled.error.contains("settlement-2-epoch-1.csv"), "\(settled)")
         #expect(try cluster.centralBank() == [2: 30, 17: 0, 18: 0])
         try cluster.expectValidAudit()
@@ -98,7 +98,7 @@ extension RealProcesses {
         try cluster.leaveNodeThreeBehind()
         try await pay(round: 2)
         try cluster.keepOnlyNodeThree()
-        try cluster.mustRun(["cluster", "recover", "--accept-loss"])
+        try cluster.mustRun(["admin", "recover", "--accept-loss"])
         #expect(try cluster.position(of: 2).credits == 308_650)
         try cluster.mustRun(["cluster", "restart", "1,2"])
         try eventually("the card link's notice") { cluster.text("logs/card-link.log").contains("card_payment_lost") }
@@ -124,7 +124,7 @@ extension LocalCluster {
     }
 
     fileprivate func keepOnlyNodeThree() throws {
-        try mustRun(["cluster", "kill", "1,2"])
+        try mustRun(["fault", "kill", "1,2"])
         for node in 1...2 { try FileManager.default.removeItem(atPath: "\(path)/node-\(node)/data") }
         try restart(.node(3))
     }

@@ -11,9 +11,9 @@ extension RealProcesses {
 
         try site.restart([1: "192.0.2.1", 2: "192.0.2.2", 3: "192.0.2.3"])
         let before = cluster.text("topology.yaml")
-        try cluster.run("cluster", "readdress", "1=192.0.2.1", "2=192.0.2.9").expect(1, "Nothing was changed")
+        try cluster.run("admin", "readdress", "1=192.0.2.1", "2=192.0.2.9").expect(1, "Nothing was changed")
         #expect(cluster.text("topology.yaml") == before)
-        let command = ["cluster", "readdress", "1=192.0.2.1", "2=192.0.2.2", "machine:node-3=192.0.2.3"]
+        let command = ["admin", "readdress", "1=192.0.2.1", "2=192.0.2.2", "machine:node-3=192.0.2.3"]
         try cluster.mustRun(command)
         // The map has the addresses, so the nodes find each other without help.
         try site.restart([1: "192.0.2.1", 2: "192.0.2.2", 3: "192.0.2.3"])
@@ -24,7 +24,7 @@ extension RealProcesses {
         // Another workspace catches up by the same command. The move of one node is learnt from the others.
         try site.far(command).expect(0, "readdressed")
         try site.restart([2: "192.0.2.22"])
-        try site.far(["cluster", "readdress", "2=192.0.2.22"]).expect(0, "readdressed: node 2")
+        try site.far(["admin", "readdress", "2=192.0.2.22"]).expect(0, "readdressed: node 2")
         try cluster.mustRun(["cluster", "status", "--wait", "50s"])
         #expect(cluster.text("topology.yaml").contains("192.0.2.22"))
     }
@@ -36,16 +36,16 @@ extension RealProcesses {
         defer { cluster.end() }
         try site.restart([1: "192.0.2.1", 2: "192.0.2.2", 3: "192.0.2.3"], emptying: [2, 3])
         try site.connect(to: "192.0.2.1")
-        let command = ["cluster", "readdress", "1=192.0.2.1", "2=192.0.2.2", "3=192.0.2.3"]
+        let command = ["admin", "readdress", "1=192.0.2.1", "2=192.0.2.2", "3=192.0.2.3"]
         let early = try site.far(command)
-        #expect(early.failure == .unavailable && early.error.contains("cluster recover"), "\(early)")
-        try site.far(["cluster", "recover", "--accept-loss"]).expect(0, "recovered")
+        #expect(early.failure == .unavailable && early.error.contains("admin recover"), "\(early)")
+        try site.far(["admin", "recover", "--accept-loss"]).expect(0, "recovered")
         try site.far(command).expect(0, "readdressed")
 
         // The central bank's books are in the first workspace.
         try site.far(["simulate", "central-bank"]).expect(78, "in which the cluster was created")
         try cluster.mustRun(command)
-        try eventually("the end of the wait") { try cluster.run("cluster", "resume-payments").code == 0 }
+        try eventually("the end of the wait") { try cluster.run("admin", "reopen").code == 0 }
         try cluster.submit(Payment(sequence: 2)).expect(0, "accepted")
         #expect(try cluster.position(of: 17).debits == 10_400)
         let shown = try cluster.run("settle")
@@ -88,7 +88,7 @@ private final class RenumberedSite {
 
     func connect(to host: String) throws {
         let keys = "\(cluster.directory)/certificates"
-        try far(["cluster", "connect", "--seed", "\(host):7401", "--certificates", keys]).expect(0, "connected")
+        try far(["cluster", "connect", "--address", "\(host):7401", "--certificates", keys]).expect(0, "connected")
     }
 
     /// Runs a command in the workspace of `connect`.

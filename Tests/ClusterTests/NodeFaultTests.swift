@@ -10,7 +10,7 @@ extension RealProcesses {
     @Test func aNodeStaysPartitionedWhenItStartsAgain() throws {
         let cluster = try LocalCluster.up(nodes: 3, shards: 1, "--allow-faults")
         defer { cluster.end() }
-        try cluster.mustRun(["cluster", "partition", "3"])
+        try cluster.mustRun(["fault", "partition", "3"])
         try cluster.awaitPeers([], of: 3, revision: 1)
         #expect(cluster.log(of: 3).contains("to node 1: partitioned"))
 
@@ -24,7 +24,7 @@ extension RealProcesses {
         let status = try cluster.run("cluster", "status")
         #expect(status.code != 0 && !status.out.contains("healthy"), "\(status)")
 
-        try cluster.mustRun(["cluster", "heal"])
+        try cluster.mustRun(["fault", "heal"])
         try cluster.awaitPeers([1, 2], of: 3, revision: 2)
     }
 }
@@ -78,11 +78,11 @@ extension RealProcesses {
     @Test func aNodeThatCannotStartComesBackWithItsDisk() throws {
         let cluster = try LocalCluster.up(nodes: 3, shards: 2, "--allow-faults")
         defer { cluster.end() }
-        try cluster.mustRun(["cluster", "disk", "2", "--full"])
-        try cluster.mustRun(["cluster", "kill", "2"])
+        try cluster.mustRun(["fault", "disk", "2", "--full"])
+        try cluster.mustRun(["fault", "kill", "2"])
         _ = try cluster.run("cluster", "restart", "2")
         try eventually("the end of the node with the full disk") { try cluster.node(2).state == "stopped" }
-        try cluster.mustRun(["cluster", "heal"])
+        try cluster.mustRun(["fault", "heal"])
         try cluster.awaitHealth("healthy: ", code: 0)
     }
 

@@ -41,7 +41,7 @@ struct OptionTests {
             (["run", file, "--only", "3"], "--only '3'", 64),
             (["run", "--count", "0"], "1 to 10000", 64),
             (["run", "--profile", "wild"], "minority", 64),
-            (["preview", "--duration", "1s"], "10s to 1h", 64),
+            (["preview", "--for", "1s"], "10s to 1h", 64),
             (["run", file, "--dir", workspace, "--out", "\(place.path)/run"], "there is no cluster", 69),
             (["check", place.path], "there is no run", 78),
         ]
@@ -51,14 +51,14 @@ struct OptionTests {
         }
         let list = try run(["chaos", "list"])
         #expect(list.code == 0 && list.out.contains("central-bank-outage"), "\(list)")
-        let plan = try run(["chaos", "preview", "--seed", "7"])
-        let again = try run(["chaos", "preview", "--seed", "7"])
+        let plan = try run(["chaos", "run", "--dry-run", "--seed", "7"])
+        let again = try run(["chaos", "run", "--dry-run", "--seed", "7"])
         #expect(plan.code == 0 && plan.out.contains("faults:") && plan.out == again.out, "\(plan)")
     }
 
     @Test func flagsThatCannotBe() throws {
         for (arguments, says) in [
-            (["--case", "quick"], "choose one of single-max"), (["--duration", "0"], "give 1s to 50m"),
+            (["--case", "quick"], "choose one of single-max"), (["--for", "0"], "give 1s to 50m"),
             (["--kills", "0"], "give 1 to 100"), (["--payments", "50000"], "goes with --case growth"),
             (["--compare", "nowhere.json"], "there is no run in nowhere.json"),
         ] {
@@ -67,9 +67,9 @@ struct OptionTests {
                 outcome.code == (arguments[0] == "--compare" ? 78 : 64) && outcome.error.contains(says), "\(outcome)")
         }
         for (arguments, says) in [
-            (["--max", "--rate", "5"], "not both"), (["--in-flight", "1"], "goes with --max"),
-            (["--max", "--per-shard", "0"], "give 1 to 1000000"),
-            (["--max", "--per-connection", "0"], "give 1 to 1000000"),
+            (["--rate", "max", "--rate", "5"], "not both"), (["--in-flight", "1"], "goes with --rate max"),
+            (["--rate", "max", "--per-shard", "0"], "give 1 to 1000000"),
+            (["--rate", "max", "--per-connection", "0"], "give 1 to 1000000"),
             (["--warm-up", "30s"], "shorter than the load"), (["--batch", "8193"], "1 to 8192"),
             (["--credits", "far"], "'mix', 'inside' or 'across'"),
         ] {

@@ -22,12 +22,12 @@ extension RealProcesses {
         }
         let waiting = try cluster.node(2).adminPort
         try eventually("node 2 is not ready") { (try? HTTP.get("/healthz", port: waiting).status) == 503 }
-        let refused = try cluster.run("cluster", "recover")
+        let refused = try cluster.run("admin", "recover")
         #expect(refused.code == 1 && refused.failure == .notConfirmed, "\(refused)")
         #expect(refused.out.contains("node 3"), "\(refused)")
         #expect(try cluster.status().shards.allSatisfy { $0.leader == nil })
 
-        let recovered = try cluster.run("cluster", "recover", "--accept-loss")
+        let recovered = try cluster.run("admin", "recover", "--accept-loss")
         #expect(recovered.code == 0, "\(recovered)")
         try cluster.settleDifference()
         try cluster.awaitHealth("healthy: ", code: 0)
@@ -51,7 +51,7 @@ extension RealProcesses {
         let strangers = try (0..<1_500).map {
             try RawSocket(connectingTo: nodes[$0 % 3].address, port: nodes[$0 % 3].port)
         }
-        let clients = try cluster.start("load", "--rate", "100", "--duration", "40s", "--connections", "1500", "--json")
+        let clients = try cluster.start("load", "--rate", "100", "--for", "40s", "--connections", "1500", "--json")
         try eventually("the places for clients are taken", seconds: 30) {
             guard clients.isRunning else { throw Failure("\(try clients.wait())") }
             return clients.error.contains("1 s:")
@@ -103,7 +103,7 @@ extension RealProcesses {
         try cluster.kill(.node(2))
         try cluster.kill(.node(3))
         // Node 1 still leads for a moment.
-        let early = try cluster.run("cluster", "recover")
+        let early = try cluster.run("admin", "recover")
         #expect(early.code == 1 && early.error.contains("suanpan cluster restart 2,3"), "\(early)")
         let identity = { (node: Int) in
             FileManager.default.contents(atPath: "\(cluster.path)/node-\(node)/data/identity")
@@ -125,19 +125,19 @@ extension RealProcesses {
         let (data, moved) = ("\(cluster.path)/node-1/data", "\(cluster.path)/node-1/moved")
         try FileManager.default.moveItem(atPath: data, toPath: moved)
         try FileManager.default.removeItem(atPath: "\(cluster.path)/node-2/data")
-        #expect(try cluster.run("cluster", "recover").error.contains("suanpan cluster restart 3"))
+        #expect(try cluster.run("admin", "recover").error.contains("suanpan cluster restart 3"))
         try cluster.restart(.node(3))
         let status = try cluster.run("cluster", "status")
-        let advice = "node 1 is stopped, and its disk is empty:\n    suanpan cluster recover "
+        let advice = "node 1 is stopped, and its disk is empty:\n    suanpan admin recover "
         #expect(status.code == 5 && status.out.contains(advice), "\(status)")
         // Whether Ctrl-C still interrupts anything or not: the next command finishes the recovery.
-        let recover = try cluster.start("cluster", "recover", "--accept-loss")
+        let recover = try cluster.start("admin", "recover", "--accept-loss")
         try eventually("the replicas to recover from are chosen") { recover.out.contains("recovers from") }
         recover.signal(SIGINT)
         let interrupted = try recover.wait()
         #expect([0, 130].contains(interrupted.code), "\(interrupted)")
-        try cluster.mustRun(["cluster", "recover", "--accept-loss"])
-        try cluster.mustRun(["cluster", "resume-payments", "--force"])
+        try cluster.mustRun(["admin", "recover", "--accept-loss"])
+        try cluster.mustRun(["admin", "reopen", "--force"])
         #expect(try cluster.submit(Payment(sequence: 9)).code == 0)
         // Each shard has one replica now, and all of them are on a node that runs.
         try cluster.settleDifference()

@@ -11,7 +11,7 @@ extension TimedProcesses {
         defer { place.end() }
         let (file, page) = ("\(place.clusters)/run.json", "\(place.clusters)/page.html")
         func plan(budget: String) throws -> Outcome {
-            let flags = ["--budget", budget, "--peak", "100", "--out", file, "--report", page] + Self.generous
+            let flags = ["--for", budget, "--peak", "100", "--out", file, "--out", page] + Self.generous
             return try place.launch(["plan"] + flags).wait(seconds: 300)
         }
         // One stall of the machine can spoil a trial of a second. So a failed self-check gets a longer budget.
@@ -33,7 +33,7 @@ extension TimedProcesses {
         let words = command.split(separator: " ").dropFirst().map(String.init)
         let made = try place.run(words + ["--dir", "\(place.clusters)/advised"])
         #expect(made.code == 0 && command.contains("--replicas 5"), "\(made)")
-        let comparison = try place.run(["chaos", "report", file, file, "--output", page])
+        let comparison = try place.run(["chaos", "report", file, file, "--out", page])
         #expect(comparison.code == 0, "\(comparison)")
     }
 
@@ -51,7 +51,7 @@ extension TimedProcesses {
         }
         let usual = try banks()
         let child = try place.launch(
-            ["plan", "--budget", "30s", "--out", "\(place.clusters)/run.json"] + Self.generous + dir)
+            ["plan", "--for", "30s", "--out", "\(place.clusters)/run.json"] + Self.generous + dir)
         try eventually("a trial without a city", seconds: 180) {
             guard child.isRunning else { throw Failure("the plan is over already: \(try child.wait())") }
             return child.error.contains("a city lost")

@@ -7,7 +7,7 @@ extension RealProcesses {
         defer { cluster.end() }
         let (key, journal) = ("\(cluster.root)/key.csv", "\(cluster.root)/journal.jsonl")
         let load = try cluster.run(
-            "load", "--rate", "2000", "--duration", "4s", "--batch", "16", "--plant", key, "--journal", journal)
+            "load", "--rate", "2000", "--for", "4s", "--batch", "16", "--plant", key, "--journal", journal)
         #expect(Load.ends.contains(load.code) && load.error.contains("of 35 attempts"), "\(load)")
 
         let accepted = Set(try Journal.read(journal).filter { $0.outcome == "accepted" }.map(\.id))

@@ -59,7 +59,7 @@ extension RealProcesses {
         }
         let text = "version: 1\nshards: 2\nreplicas: 3\nnodes:\n" + nodes.joined()
         let file = try cluster.file("topology.yaml", text)
-        let checked = try Outcome(of: [LocalCluster.binary(), "cluster", "validate", "--topology", file])
+        let checked = try Outcome(of: [LocalCluster.binary(), "cluster", "create", "--dry-run", "--topology", file])
         #expect(checked.code == 0 && checked.out.contains("node-3"), "\(checked)")
         #expect(checked.error.contains("3 nodes in one data centre"), "\(checked)")
         let up = try cluster.run("cluster", "up", "--topology", file, "--participants", "0")

@@ -251,7 +251,7 @@ extension RealProcesses {
         try cluster.addToGateway(2)
         let payment = Payment(sequence: 1, creditor: 2)
         #expect(try cluster.submit(payment).code == 0)
-        try cluster.mustRun(["cluster", "kill", "2,3"])
+        try cluster.mustRun(["fault", "kill", "2,3"])
         // Shortly after the loss of its leader, a replica still serves its subscriptions.
         try eventually("node 1 has no leader") { cluster.log(of: 1).contains("event=no_leader") }
         let commands = try [["participants", "reservations", "17"], ["payment", "refund", "\(payment.id)"]].map {

@@ -20,9 +20,9 @@ struct RealProcesses {
         #expect(status.shards.allSatisfy { $0.term > 0 && Set($0.replicas) == [1, 2, 3] })
         try cluster.awaitLeaders()
 
-        // What the Tab key asks for after 'suanpan cluster kill '.
-        let query = ["---completion", "cluster", "kill", "--", "positional@0", "3", "0"]
-        let offered = try cluster.mustRun(query + ["suanpan", "cluster", "kill", ""])
+        // What the Tab key asks for after 'suanpan fault kill '.
+        let query = ["---completion", "fault", "kill", "--", "positional@0", "3", "0"]
+        let offered = try cluster.mustRun(query + ["suanpan", "fault", "kill", ""])
         #expect(offered.out == "1\n2\n3\nall\nrandom\n", "\(offered)")
 
         let payment = Payment(debtor: 17, sequence: 42, creditor: 2, amount: 5_200)

@@ -33,7 +33,7 @@ extension RealProcesses {
         try cluster.inRoot("rm -r cluster/node-*/data && cp -a cluster production")
 
         // Somebody rehearses by hand, with copies of the backup and of the workspace.
-        try cluster.mustRun(["cluster", "restore", copy, "--accept-loss"])
+        try cluster.mustRun(["admin", "restore", copy, "--accept-loss"])
         try cluster.upAgain()
         try #require(cluster.submit(test).code == 0)
         let backup = try cluster.start("backup", saved)
@@ -42,14 +42,14 @@ extension RealProcesses {
         try cluster.down()
         try cluster.inRoot("mv cluster/node-1/data production/node-1 && rm -r cluster && mv production cluster")
 
-        let refused = try cluster.run("cluster", "restore", saved, "--accept-loss")
+        let refused = try cluster.run("admin", "restore", saved, "--accept-loss")
         #expect(refused.failure == .recoveryRefused && refused.error.contains("rehearsal"), "\(refused)")
         // A rehearsal with the real backup would have left its map there.
         try cluster.inRoot("cp -a saved used && cp copy/map-* used")
-        let outlived = try cluster.run("cluster", "restore", "\(cluster.root)/used", "--accept-loss")
+        let outlived = try cluster.run("admin", "restore", "\(cluster.root)/used", "--accept-loss")
         #expect(outlived.failure == .recoveryRefused && outlived.error.contains("rehearsal"), "\(outlived)")
         try cluster.inRoot("mv cluster/node-1/data left")
-        try cluster.mustRun(["cluster", "restore", saved, "--accept-loss"])
+        try cluster.mustRun(["admin", "restore", saved, "--accept-loss"])
         try cluster.upAgain()
         #expect(try cluster.submit(real).json["status"] as? String == "duplicate")
         #expect(try cluster.submit(test).json["status"] as? String == "decided")
@@ -65,9 +65,9 @@ extension RealProcesses {
         let cluster = try LocalCluster.up(nodes: 3, shards: 1, ownNetwork: true)
         defer { cluster.end() }
         for node in 1...2 { try cluster.cut(node, 3) }
-        try cluster.mustRun(["cluster", "kill", "1,2"])
+        try cluster.mustRun(["fault", "kill", "1,2"])
         try cluster.inRoot("for n in 1 2; do mv cluster/node-$n/data lost-$n; done; cp cluster/cluster.json before")
-        try cluster.mustRun(["cluster", "recover", "--accept-loss"])
+        try cluster.mustRun(["admin", "recover", "--accept-loss"])
         // The machines of the lost nodes know nothing of the recovery.
         try cluster.inRoot("for n in 1 2; do mv lost-$n cluster/node-$n/data; done")
         try cluster.inRoot("cp cluster/cluster.json after && mv before cluster/cluster.json")

@@ -28,9 +28,9 @@ extension TimedProcesses {
 
         // An operator's certificate is enough to watch, and to inject faults.
         try copy { ["ca.pem", "operator.pem", "operator.key"].contains($0) }
-        let nobody = try run("cluster", "connect", "--seed", "node-2:7", "--certificates", keys)
+        let nobody = try run("cluster", "connect", "--address", "node-2:7", "--certificates", keys)
         #expect(nobody.code == 1 && nobody.error.contains("node-2:7: "), "\(nobody)")
-        let connected = try run("cluster", "connect", "--seed", "node-2:7401", "--certificates", keys)
+        let connected = try run("cluster", "connect", "--address", "node-2:7401", "--certificates", keys)
         try #require(connected.code == 0, "\(connected)")
         let status = try run("cluster", "status", "--wait", "60s")
         #expect(status.code == 0 && status.out.contains("node-3:7401"), "\(status)")
@@ -60,7 +60,7 @@ extension TimedProcesses {
 
         // Payments need the certificates of participants.
         try copy { $0.hasPrefix("participant-") }
-        let load = try run("load", "--rate", "100", "--duration", "1s", "--json")
+        let load = try run("load", "--rate", "100", "--for", "1s", "--json")
         #expect(Load.ends.contains(load.code) && load.json["accepted"] as? Int ?? 0 > 0, "\(load)")
 
         let scenario = try cluster.file(
@@ -87,7 +87,7 @@ extension TimedProcesses {
         #expect(chaos.out.contains("no audit has checked"), "\(chaos)")
 
         let plan = try run(
-            "plan", "--budget", "30s", "--mix", "transfers", "--slo", "p50=2s", "--errors", "10%", "--peak", "100",
+            "plan", "--for", "30s", "--mix", "transfers", "--slo", "p50=2s", "--errors", "10%", "--peak", "100",
             "--https", "0%", "--out", "\(cluster.root)/plan.json")
         #expect(plan.out.hasPrefix("This cluster carried the peak of 100 TPS with a node lost."), "\(plan)")
         #expect(plan.out.contains(plan.code == 0 ? "You need 3 machines" : "No advice: the self-check"), "\(plan)")

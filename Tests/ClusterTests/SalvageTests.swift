@@ -12,13 +12,13 @@ extension RealProcesses {
         if hasBackup { try cluster.catchUpBackup() }
         try cluster.pay([hit[2], other[2]])
         try cluster.awaitCaughtUp()
-        try cluster.mustRun(["cluster", "kill", "1,2,3"])
+        try cluster.mustRun(["fault", "kill", "1,2,3"])
         try cluster.removeDisks(of: [1, 2])
         try cluster.flipBit(in: hit[1], below: "\(cluster.path)/node-3/data")
         try cluster.restart(.node(3))
 
         let backup = hasBackup ? ["--backup", cluster.savedPath] : []
-        let done = try cluster.mustRun(["cluster", "recover", "--accept-loss"] + backup)
+        let done = try cluster.mustRun(["admin", "recover", "--accept-loss"] + backup)
         #expect(done.out.contains(hasBackup ? "node 3 and the backup" : "Damage ends the log"), "\(done)")
         try cluster.mustRun(["cluster", "restart", "1,2"])
         try cluster.awaitCaughtUp()
@@ -39,7 +39,7 @@ extension RealProcesses {
         try cluster.removeDisks(of: [1, 2, 3])
         try cluster.flipBit(in: hit[1], below: cluster.savedPath)
 
-        let done = try cluster.mustRun(["cluster", "restore", cluster.savedPath, "--accept-loss"])
+        let done = try cluster.mustRun(["admin", "restore", cluster.savedPath, "--accept-loss"])
         #expect(done.out.contains("Damage ends the log"), "\(done)")
         try cluster.upAgain()
         #expect(try cluster.areKnown(other + hit) == [true, true, true, true, false, false])
@@ -56,7 +56,7 @@ extension RealProcesses {
         try cluster.kill(.node(node))
         try cluster.removeDisks(of: [node])
 
-        let done = try cluster.mustRun(["cluster", "recover", "--accept-loss", "--without-backup"])
+        let done = try cluster.mustRun(["admin", "recover", "--accept-loss", "--without-backup"])
         #expect(done.out.contains("Nothing is left of shard \(shard)"), "\(done)")
         try cluster.restart(.node(node))
         try cluster.down()
@@ -65,7 +65,7 @@ extension RealProcesses {
         let status = try cluster.run("cluster", "status")
         #expect(status.code == 5 && status.out.contains("no window can settle"), "\(status)")
 
-        try cluster.mustRun(["cluster", "recover", "--accept-loss", "--backup", cluster.savedPath])
+        try cluster.mustRun(["admin", "recover", "--accept-loss", "--backup", cluster.savedPath])
         #expect(try cluster.areKnown([hit[0], hit[1]]) == [true, false])
         try cluster.settleDifference()
         try cluster.expectValidAudit()

@@ -30,7 +30,7 @@ extension RealProcesses {
         #expect(try json("window cut-off")["open"] as? Int == 2)
         #expect(try json("participants fund 17 1.00")["amount"] as? Int == 100)
         #expect(try json("window calendar hold")["isApplied"] as? Bool == true)
-        #expect(try json("cluster kill 3")["nodes"] as? [Int] == [3])
+        #expect(try json("fault kill 3")["nodes"] as? [Int] == [3])
         #expect(try json("cluster restart 3")["nodes"] as? [Int] == [3])
 
         let consoles = try (1...2).map { _ in try cluster.start("console") }

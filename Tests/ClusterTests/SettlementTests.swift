@@ -18,7 +18,7 @@ extension RealProcesses {
         let cutOff = try cluster.mustRun(["window", "cut-off"])
         #expect(cutOff.out == "window 1 is cut off, and window 2 is open\n", "\(cutOff)")
         try cluster.pay([Payment(debtor: 17, sequence: 2, creditor: 2, amount: 70)])
-        let settled = try cluster.mustRun(["settle", "--file", "\(cluster.root)/s.csv", "--json"])
+        let settled = try cluster.mustRun(["settle", "--out", "\(cluster.root)/s.csv", "--json"])
         #expect(settled.json["window"] as? Int == 1 && settled.json["payments"] as? Int == 2, "\(settled)")
 
         // 17 had prefunded CNY 10.00, and the central bank has collected the rest.
@@ -44,7 +44,7 @@ extension RealProcesses {
         try cluster.expectValidAudit()
     }
 
-    /// Who forgets `--file`, or loses the file, can have the message again.
+    /// Who forgets `--out`, or loses the file, can have the message again.
     @Test func aMessageForBanksIsWrittenAgain() throws {
         let cluster = try LocalCluster.up(nodes: 1, shards: 1, "--replicas", "1")
         defer { cluster.end() }
@@ -55,7 +55,7 @@ extension RealProcesses {
         try eventually("only the time of the booking is missing") {
             try cluster.run("window", "positions", "1", "--xml").failure == .notSettled
         }
-        try cluster.mustRun(["settle", "--file", "\(cluster.root)/s.XML"])
+        try cluster.mustRun(["settle", "--out", "\(cluster.root)/s.XML"])
         let message = try cluster.mustRun(["window", "positions", "1", "--xml"]).out
         #expect(message.contains("<MsgId>1-"), "\(message)")
         #expect(try String(contentsOfFile: "\(cluster.root)/s-1-CNY.XML", encoding: .utf8) == message)

@@ -5,16 +5,16 @@ import Testing
 extension RealProcesses {
     /// All nodes are in one data centre, so only their machines keep the replicas apart.
     @Test func paymentsSurviveAMachineWithSeveralNodes() throws {
-        let cluster = try LocalCluster.up(nodes: 6, shards: 2, "--nodes-per-machine", "2", "--sites", "1x1")
+        let cluster = try LocalCluster.up(nodes: 6, shards: 2, "--nodes-per-machine", "2", "--cities", "1x1")
         defer { cluster.end() }
         try cluster.run("cluster", "status").expect(0, "m3")
-        try cluster.run("cluster", "kill", "machine:m9").expect(64, "machines are m1, m2, m3")
-        try cluster.run("cluster", "decommission", "machine:m1").expect(1, "add a machine in Beijing")
-        try cluster.mustRun(["cluster", "add-node", "--machine", "m3", "--no-rebalance"])
-        try cluster.mustRun(["cluster", "decommission", "1"])
+        try cluster.run("fault", "kill", "machine:m9").expect(64, "machines are m1, m2, m3")
+        try cluster.run("admin", "decommission", "machine:m1").expect(1, "add a machine in Beijing")
+        try cluster.mustRun(["admin", "add-node", "--machine", "m3", "--no-rebalance"])
+        try cluster.mustRun(["admin", "decommission", "1"])
         #expect(try cluster.status().shards.allSatisfy { $0.replicas.contains(2) && !$0.replicas.contains(7) })
 
-        try cluster.mustRun(["cluster", "kill", "machine:m3"])
+        try cluster.mustRun(["fault", "kill", "machine:m3"])
         #expect(try cluster.status().nodes.filter { $0.pid == nil }.map(\.id) == [5, 6, 7])
         try cluster.awaitLeaders()
         try cluster.submit(Payment(sequence: 1)).expect(0, "accepted")

@@ -14,7 +14,7 @@ extension RealProcesses {
         if isDetached { try cluster.mustRun(up + ["--detach"]) } else { _ = try cluster.upInForeground(up) }
         let payment = Payment(sequence: 1)
         #expect(try cluster.submit(payment).code == 0)
-        try cluster.mustRun(["cluster", "partition", "1"])
+        try cluster.mustRun(["fault", "partition", "1"])
         try cluster.pause(.node(2))
         // Swift ends a thread that has been idle for five seconds. No child may end together with such a thread.
         sleep(6)
@@ -26,7 +26,7 @@ extension RealProcesses {
         kill(supervisor, SIGKILL)
         try eventually("the end of all processes") { cluster.processes.isEmpty }
         try eventually("the end of all cgroups") { groups.allSatisfy { access($0, F_OK) != 0 } }
-        #expect(try cluster.run("cluster", "faults").out == "no injected faults\n")
+        #expect(try cluster.run("fault", "list").out == "no injected faults\n")
         try cluster.awaitHealth("down: no node is running", code: 5)
         try cluster.upAgain()
         try cluster.awaitHealth("healthy: ", code: 0)
@@ -77,7 +77,7 @@ extension RealProcesses {
         #expect(try restarts.map { try $0.wait().code } == [0, 0, 0])
 
         let faults = ["kill", "pause", "power-off"].map { ["cluster", $0, "2", "--for", "300ms"] }
-        #expect(try codes(faults + [["cluster", "heal"]]) == [0, 0, 0, 0])
+        #expect(try codes(faults + [["fault", "heal"]]) == [0, 0, 0, 0])
         try cluster.awaitHealth("healthy: ", code: 0)
         #expect(try codes([["cluster", "down"], ["cluster", "down"]]) == [0, 0])
         #expect(cluster.processes.isEmpty)

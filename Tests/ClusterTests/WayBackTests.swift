@@ -15,11 +15,11 @@ extension RealProcesses {
         }
         // The number of a fault heals only that fault.
         try cluster.kill(.node(3))
-        #expect(try !cluster.mustRun(["cluster", "heal", "1"]).error.contains("running again"))
-        #expect(try cluster.mustRun(["cluster", "heal"]).error.hasSuffix("running again: nodes 1, 2\n"))
+        #expect(try !cluster.mustRun(["fault", "heal", "1"]).error.contains("running again"))
+        #expect(try cluster.mustRun(["fault", "heal"]).error.hasSuffix("running again: nodes 1, 2\n"))
         try cluster.awaitCaughtUp()
         #expect(try cluster.node(2).pid == paused)
-        #expect(try cluster.mustRun(["cluster", "heal"]).error.isEmpty)
+        #expect(try cluster.mustRun(["fault", "heal"]).error.isEmpty)
     }
 
     @Test func theOldProgramStartsAfterANewOneHasDiedOnAllNodes() throws {
@@ -47,17 +47,17 @@ extension RealProcesses {
         let cluster = try LocalCluster.up(nodes: 1, shards: 1, "--replicas", "1", "--allow-faults")
         defer { cluster.end() }
         // A node that followed an injected jump would close the business day for good.
-        try cluster.mustRun(["cluster", "clock", "1", "--ahead", "15h"])
+        try cluster.mustRun(["fault", "clock", "1", "--ahead", "15h"])
         try cluster.awaitHealth("degraded: the clock of node 1 has jumped by ", code: 4)
         let first = try cluster.node(1).pid
         try cluster.upAgain()
         #expect(try cluster.node(1).pid == first)
-        try cluster.mustRun(["cluster", "heal"])
+        try cluster.mustRun(["fault", "heal"])
 
         // For a node that has started 15 hours behind, the end of this fault is the morning after a suspension.
-        try cluster.mustRun(["cluster", "clock", "1", "--behind", "15h"])
+        try cluster.mustRun(["fault", "clock", "1", "--behind", "15h"])
         try cluster.restart(.node(1))
-        try cluster.mustRun(["cluster", "heal"])
+        try cluster.mustRun(["fault", "heal"])
         try eventually("the node ignores the jump") {
             try cluster.run("cluster", "status").out.contains("has jumped by 5")
         }

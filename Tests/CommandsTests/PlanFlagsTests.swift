@@ -11,7 +11,7 @@ struct PlanFlagsTests {
     @Test func allFlags() throws {
         let requirements = try read(
             "--slo p99.9=50ms --errors 0.01% --peak 80000 --average 20000 --events 1.5 --growth 60% --years 2 "
-                + "--survive city+machine --machine cores=4,disk=2T,price=0.40 --retain 30d --largest-debtor 30%")
+                + "--survive city+machine --machine cores=4,disk=2T,price=0.40 --retained-days 30 --largest-debtor 30%")
         #expect(requirements.slo.quantile == .p999 && requirements.slo.milliseconds == 50)
         #expect(requirements.peak == 80_000 && requirements.average == 20_000 && requirements.events == 1.5)
         #expect(requirements.growth == 0.6 && requirements.largestDebtor == 0.3 && requirements.slo.errors == 0.0001)
@@ -38,7 +38,7 @@ struct PlanFlagsTests {
         ("--years 1.5", "give 1 to 5"), ("--survive war", "'city+machine'"),
         ("--machine ram=8G", "cores=…,disk=…,memory=…,network=…,price=…"),
         ("--machine memory=8", "a size such as 64G or 16T"),
-        ("--https 101%", "give 0% to 100%"), ("--retain 31d", "give 1d to 30d"),
+        ("--https 101%", "give 0% to 100%"), ("--retained-days 31", "give 1d to 30d"),
     ])
     func mistakesSayWhatIsAllowed(line: String, says: String) throws {
         let error = try #require(throws: (any Error).self) { try read(line) }

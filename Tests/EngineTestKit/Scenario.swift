@@ -227,7 +227,7 @@ package final class Scenario {
         return reply(to: MapEditRequest(edit, after: edits ?? newest), from: .directory)
     }
 
-    /// Runs the steps of `cluster recover`, and returns the last one.
+    /// Runs the steps of `admin recover`, and returns the last one.
     ///
     /// - Parameter interrupts: ends the recovery before a step.
     package func recover(

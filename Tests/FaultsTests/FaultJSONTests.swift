@@ -9,7 +9,7 @@ struct FaultJSONTests {
         (#"{"kill":"3"}"#, .kill(.node(NodeID(3)))),
         (#"{"kill": 3}"#, .kill(.node(NodeID(3)))),
         (#"{"pause":["3","4"]}"#, .pause(.list([NodeID(3), NodeID(4)]))),
-        (#"{"powerOff":"site:Shenzhen"}"#, .powerOff(.site("Shenzhen"))),
+        (#"{"power-off":"city:Shenzhen"}"#, .powerOff(.site("Shenzhen"))),
         (
             #"{"partition":{"from":"1","to":"2"}}"#,
             .partition(.between(.node(NodeID(1)), .node(NodeID(2)), isOneWay: false))
@@ -42,7 +42,7 @@ struct FaultJSONTests {
         (#"["kill"]"#, "no fault is given", #"{"kill": "3"}"#),
         (#"{"kill": "3""#, "did not find expected", "mend"),
         (#"{"kil": "3"}"#, "no fault 'kil'", "'kill'"),
-        (#"{"kill": "everybody"}"#, "'everybody' is no target", "node numbers (3 or 3,4), all, random, site:NAME"),
+        (#"{"kill": "everybody"}"#, "'everybody' is no target", "node numbers (3 or 3,4), all, random, city:NAME"),
         (#"{"kill": "3", "pause": "4"}"#, "'pause' is a second fault", "line of its own"),
         (#"{"kill": "3", "for": "2s"}"#, "no fault 'for'", "fault"),
         (#"{"partition": {"node": "3", "to": "4"}}"#, "not clear which links", "'from' and 'to'"),

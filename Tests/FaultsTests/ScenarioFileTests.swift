@@ -10,7 +10,7 @@ struct ScenarioFileTests {
         # in two lines.
         version: 1
         name: test
-        cluster: {sites: 3x2, shards: 12}
+        cluster: {cities: 3x2, shards: 12}
         load: {rate: 20000, steady: 5s}
 
         """
@@ -36,23 +36,23 @@ struct ScenarioFileTests {
                 faults:
                   - {at: 5s, kill: leader:busiest, for: 800ms}
                   - {at: 7s, pause: [3, 4], for: 2m}
-                  - {after: 1, wait: 1.5s, powerOff: site:Shenzhen, for: 10s}
+                  - {after: 1, wait: 1.5s, power-off: city:Shenzhen, for: 10s}
                   - {at: 20s, partition: 3, for: 1s}
-                  - {at: 30s, partition: {from: site:Beijing, to: 5, oneWay: true}, for: 1s}
+                  - {at: 30s, partition: {from: city:Beijing, to: 5, one-way: true}, for: 1s}
                   - {at: 40s, partition: {clients: all}, for: 1s}
                   - {at: 50s, partition: ring, for: 1s}
-                  - {at: 60s, slow: {node: 2, delay: 50ms, rate: 2MB}, for: 1s}
+                  - {at: 60s, slow: {node: 2, delay: 50ms, bandwidth: 2MB}, for: 1s}
                   - {at: 70s, reset: {from: 1, to: 2}, for: 1s}
                   - {at: 80s, disk: {node: 4, stall: 800ms}}
                   - {at: 90s, disk: {node: 4, slow: 20ms}, for: 1s}
                   - {at: 100s, disk: {node: 4, full: true}, for: 1s}
-                  - {at: 110s, disk: {node: 4, failSync: 3}, for: 1s}
-                  - {at: 150s, clock: {node: 2, jump: +3s}, for: 1s}
-                  - {at: 160s, clock: {node: 2, jump: -500ms}, for: 1s}
+                  - {at: 110s, disk: {node: 4, fail-sync: 3}, for: 1s}
+                  - {at: 150s, clock: {node: 2, ahead: 3s}, for: 1s}
+                  - {at: 160s, clock: {node: 2, behind: 500ms}, for: 1s}
                   - {at: 170s, restart: all}
-                  - {at: 180s, wipe: site:6, for: 1s}
-                expect: {kill: {outage: 200ms}, powerOff: {outage: 1s, recovery: 5s}}
-                mayStop: true
+                  - {at: 180s, wipe: data-centre:6, for: 1s}
+                expect: {kill: {outage: 200ms}, power-off: {outage: 1s, recovery: 5s}}
+                may-stop: true
                 """)
         func node(_ number: UInt32) -> Target { .node(NodeID(number)) }
         let expected: [(Double, Fault, Double)] = [
@@ -88,14 +88,14 @@ struct ScenarioFileTests {
             version: 1
             name: case
             load:
-              {rate: max, from: 100, warmUp: 2s, for: 20s, payments: 5000, credits: across, authorise: always,
-               batch: 64, connections: 32, inFlight: 2048, perConnection: 1, perShard: 4, seed: 9}
+              {rate: max, from: 100, warm-up: 2s, for: 20s, payments: 5000, credits: across, authorise: always,
+               batch: 64, connections: 32, in-flight: 2048, per-connection: 1, per-shard: 4, seed: 9}
             banks: instant
             subscribers: {unread: 10}
             windows: 2s
             faults:
-              - {at: 5s, bank: 17, for: 1s}
-              - {at: 5s, centralBank: down, for: 3s}
+              - {at: 5s, kill: bank:17, for: 1s}
+              - {at: 5s, kill: central-bank, for: 3s}
             """)
         var load = Scenario.mainPath.load
         (load.rate, load.from, load.warmUp, load.seconds, load.payments) = (nil, 100, 2, 20, 5_000)
@@ -128,14 +128,14 @@ struct ScenarioFileTests {
     }
 
     @Test func gatewaysAndTheirFaults() throws {
-        let head = Self.head + "gateways: {count: 3, rate: 50}\nfaults:\n  - {at: 5s, gateway: 3, for: 2s}\n"
-        let scenario = try read(head + "  - {at: 6s, gateway: 1, for: 1s}\n  - {after: 1, day: next, for: 1s}\n")
+        let head = Self.head + "gateways: {count: 3, rate: 50}\nfaults:\n  - {at: 5s, kill: gateway:3, for: 2s}\n"
+        let scenario = try read(head + "  - {at: 6s, kill: gateway:1, for: 1s}\n  - {after: 1, day: next, for: 1s}\n")
         #expect(scenario.gateways?.count == 3 && scenario.gateways?.rate == 50)
         #expect(scenario.steps.map(\.fault) == [.gateway(3), .gateway(1), .day])
         #expect(try read(scenario.yaml) == scenario)
         let wrong = [
-            head + "  - {at: 6s, gateway: 3}\n": "still affects the same target",
-            head + "  - {at: 6s, gateway: 4}\n": "no gateway 4",
+            head + "  - {at: 6s, kill: gateway:3}\n": "still affects the same target",
+            head + "  - {at: 6s, kill: gateway:4}\n": "no gateway 4",
             head + "  - {at: 6s, day: next, for: 1s}\n  - {after: 2, day: next}\n": "changes twice",
             Self.head + "faults:\n  - {at: 6s, day: next}\n": "nobody pays through a gateway",
         ]
@@ -153,8 +153,8 @@ struct ScenarioFileTests {
                   - {after: 2, rebalance: all}
                   - {after: 3, decommission: [1, 11]}
                   - {after: 3, wait: 1s, kill: 1, for: 1s}
-                  - {after: 4, pause: site:Wuhan, for: 1s}
-                  - {after: 6, kill: site:Beijing, for: 1s}
+                  - {after: 4, pause: city:Wuhan, for: 1s}
+                  - {after: 6, kill: city:Beijing, for: 1s}
                 expect: {add-node: {outage: 300ms}}
                 """)
         #expect(
@@ -192,7 +192,7 @@ struct ScenarioFileTests {
 
     private static let wrongSteps = [
         ("{at: 5s, ▸kil: 3, for: 2s}", "no fault 'kil'", "'kill'"),
-        ("{at: 5s, ▸explode: 3, for: 2s}", "no fault 'explode'", "kill, pause, powerOff"),
+        ("{at: 5s, ▸explode: 3, for: 2s}", "no fault 'explode'", "kill, pause, power-off"),
         ("{at: 5s, kill: 3, ▸pause: 4, for: 2s}", "'pause' is a second fault", "line of its own"),
         ("{at: 5s, kill: 3,▸4, for: 2s}", "'4' has no key", "[3, 4]"),
         ("▸{at: 5s, for: 2s}", "no fault is given", "kill: 3"),
@@ -202,8 +202,8 @@ struct ScenarioFileTests {
         ("{at: 5s, kill: ▸7, for: 2s}", "no node 7", "1 to 6"),
         ("{at: 5s, kill: ▸[1, 7], for: 2s}", "no node 7", "1 to 6"),
         ("{at: 5s, kill: ▸leader:13, for: 2s}", "no shard 13", "1 to 12"),
-        ("{at: 5s, powerOff: ▸site:Paris, for: 2s}", "no site 'Paris'", "Beijing-A, Beijing-B"),
-        ("{at: 5s, powerOff: ▸site:7, for: 2s}", "no site '7'", "Shenzhen-B"),
+        ("{at: 5s, power-off: ▸city:Paris, for: 2s}", "no site 'Paris'", "Beijing-A, Beijing-B"),
+        ("{at: 5s, power-off: ▸data-centre:7, for: 2s}", "no site '7'", "Shenzhen-B"),
         // Times
         ("{at: ▸5, kill: 3, for: 2s}", "at is '5'", "unit"),
         ("{at: ▸-5s, kill: 3, for: 2s}", "at is '-5s'", "above zero"),
@@ -223,7 +223,7 @@ struct ScenarioFileTests {
         ("{at: 9s, add-node: Wuhan}\n{at: 6s, kill: ▸7, for: 1s}", "before fault 1 adds node 7", "after: 1"),
         ("{at: 9s, add-node: Wuhan}\n{at: 6s, add-node: ▸Wuhan}", "before fault 1 adds node 7", "after: 1"),
         ("{at: 5s, decommission: ▸all}", "no node would be left", "fewer"),
-        ("{at: 5s, decommission: [1, 3]}\n{after: 1, decommission: ▸site:Shenzhen}", "too few nodes", "add-node"),
+        ("{at: 5s, decommission: [1, 3]}\n{after: 1, decommission: ▸city:Shenzhen}", "too few nodes", "add-node"),
         ("{at: 5s, decommission: 1}\n{at: 9s, decommission: ▸[1, 3]}", "has decommissioned node 1", "other nodes"),
         (
             "{at: 5s, decommission: 1}\n{after: 1, rebalance: all}\n{after: 2, partition: ▸{from: 3, to: 1}}",
@@ -234,7 +234,7 @@ struct ScenarioFileTests {
         ("{at: 5s, kill: 3, for: 2s}\n{after: ▸3, kill: 4, for: 2s}\n{at: 9s, kill: 5, for: 1s}", "fault 3", "above"),
         ("{at: 5s, pause: 3}\n{after: ▸1, kill: 4, for: 2s}", "fault 1 has no end", "for: 5s"),
         ("{at: 5s, kill: 3, for: 5s}\n{at: 9s, pause: ▸[2, 3], for: 1s}", "fault 1 still affects", "other nodes"),
-        ("{at: 5s, kill: site:Beijing, for: 5s}\n{at: 9s, restart: ▸2}", "fault 1 still affects", "other nodes"),
+        ("{at: 5s, kill: city:Beijing, for: 5s}\n{at: 9s, restart: ▸2}", "fault 1 still affects", "other nodes"),
         (
             "{at: 5s, partition: ring, for: 5s}\n{at: 5s, partition: ▸ring, for: 1s}", "fault 1 still affects",
             "other nodes"
@@ -254,10 +254,10 @@ struct ScenarioFileTests {
         ("partition: ▸{from: 3, to: 3}", "both ends are 3", "two different ends"),
         ("partition: ▸all", "no links to others", "ring"),
         ("slow: {▸clients: 3}", "unknown key 'clients'", "node, from, to"),
-        ("loseResponse: ▸0", "the count", "1"),
-        ("refuseRequest: {count: 1, status: ▸500}", "status", "429"),
-        ("delayResponse: ▸{count: 1}", "has no 'delay'", "delay"),
-        ("pauseGateway: ▸2", "no gateway 2", "1 to 1"),
+        ("lose-response: ▸0", "the count", "1"),
+        ("refuse-request: {count: 1, status: ▸500}", "status", "429"),
+        ("delay-response: ▸{count: 1}", "has no 'delay'", "delay"),
+        ("pause: ▸gateway:2", "no gateway 2", "1 to 1"),
         ("slow: {node: 3, delay: ▸200s}", "64 MiB", "give at most"),
         ("slow: {node: 3, rate: ▸100}", "rate is '100'", "500KB"),
         ("slow: ▸{node: 3}", "how slow", "delay: 50ms"),
@@ -303,13 +303,13 @@ struct ScenarioFileTests {
         ("name: a\nfaults: [{at: 5s, kill: 1, every: ▸1s, times: 3}]", "has not ended", "shorter"),
         ("name: a\ncluster: {}\nfaults: [{at: 5s, kill: ▸follower:13}]", "no shard 13", "1 to 12"),
         ("name: ▸my/test\nfaults: []", "name is 'my/test'", "hyphens"),
-        ("name: a\ncluster: {sites: ▸3, shards: 6}\nfaults: []", "sites is '3'", "3x2"),
+        ("name: a\ncluster: {cities: ▸3, shards: 6}\nfaults: []", "sites is '3'", "3x2"),
         ("name: a\ncluster: {latency: ▸101ms}\nfaults: []", "latency is too long", "100ms"),
-        ("name: a\ncluster: ▸{nodes: 5, sites: 3x2}\nfaults: []", "6 data centres", "add nodes"),
+        ("name: a\ncluster: ▸{nodes: 5, cities: 3x2}\nfaults: []", "6 data centres", "add nodes"),
         ("name: a\ncluster: ▸{nodes: 3, replicas: 5}\nfaults: []", "5 replicas on 3 nodes", "odd number"),
         ("name: a\nload: {mix: ▸all}\nfaults: []", "mix is 'all'", "clearing"),
-        ("name: a\nload: {mix: transfers}\nfaults: [{at: 5s, bank: ▸all}]", "no payment waits", "authorise: always"),
-        ("name: a\nwindows: never\nfaults: [{at: 5s, centralBank: ▸down}]", "nobody settles", "windows: 1s"),
+        ("name: a\nload: {mix: transfers}\nfaults: [{at: 5s, kill: ▸banks}]", "no payment waits", "authorise: always"),
+        ("name: a\nwindows: never\nfaults: [{at: 5s, kill: ▸central-bank}]", "nobody settles", "windows: 1s"),
         ("name: a\ncluster: {cpus: ▸0}\nfaults: []", "cpus is '0'", "0.25"),
         ("name: a\ncluster: {}\nload: ▸{stored: 100}\nfaults: []", "without banks", "mix: transfers"),
         ("name: a\nwindows: ▸500ms\nfaults: []", "whole seconds", "1s"),

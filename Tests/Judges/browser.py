@@ -265,7 +265,7 @@ def test(browser, address):
 @contextlib.contextmanager
 def load(rate):
     """A load that is not the console's, so that the picture shows the buttons that start one."""
-    command = [os.environ["SUANPAN"], "load", "--rate", rate, "--duration", "3m"]
+    command = [os.environ["SUANPAN"], "load", "--rate", rate, "--for", "3m"]
     with open(WORK / "load.log", "w") as log, subprocess.Popen(command, stdout=log, stderr=log) as process:
         try:
             yield

@@ -71,9 +71,9 @@ class Chaos:
 
     def kill_leader(self):
         with self.locks["leader"]:
-            suanpan("cluster", "kill", f"leader:{self.kills['leader'] % 2 + 1}")
+            suanpan("fault", "kill", f"leader:{self.kills['leader'] % 2 + 1}")
             self.kills["leader"] += 1
-            suanpan("cluster", "heal")
+            suanpan("fault", "heal")
             suanpan("cluster", "status", "--wait", "60s")
 
     def stop(self):

@@ -268,7 +268,7 @@ def check_json():
 
 def check_files():
     suanpan("window", "cut-off")
-    suanpan("settle", "--file", str(WORK / "settlement.xml"))
+    suanpan("settle", "--out", str(WORK / "settlement.xml"))
     for currency, banks in BANKS.items():
         settlement = keep((WORK / f"settlement-1-{currency}.xml").read_text(encoding="utf-8"))
         for bank, side in zip(banks, ["DBIT", "CRDT"]):

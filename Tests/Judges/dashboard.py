@@ -137,7 +137,7 @@ def a_cluster_that_is_not_scraped():
 
 
 def authorised_payments():
-    load = [suanpan, "load", "--rate", "300", "--duration", "10s", "--authorise", "always", "--json"]
+    load = [suanpan, "load", "--rate", "300", "--for", "10s", "--authorise", "always", "--json"]
     # On a slow machine, the exit code says that the run is inconclusive. Its counts still hold.
     report, counts = measure(lambda: json.loads(subprocess.run(load, stdout=subprocess.PIPE).stdout))
     assert report["accepted"] > 0
@@ -170,18 +170,18 @@ def only_events_leave_a_panel_empty():
 
 
 def a_dead_gateway():
-    run(suanpan, "cluster", "kill", "gateway:1")
+    run(suanpan, "fault", "kill", "gateway:1")
     expect_tiles("a dead gateway", {"Gateways down": (1, "red"), "Nodes down": FINE})
 
 
 def a_dead_node():
-    run(suanpan, "cluster", "kill", "leader:1")
+    run(suanpan, "fault", "kill", "leader:1")
     expect_tiles("a dead node", dict.fromkeys(LEDGER + ["Shards without a leader"], FINE) | {"Nodes down": (1, "red")})
     expect("a failover", lambda: sum(lines("Failover time").values()) > 0)
 
 
 def all_nodes_dead():
-    run(suanpan, "cluster", "kill", "all")
+    run(suanpan, "fault", "kill", "all")
     unknown = dict.fromkeys(LEDGER + ["Unsettled windows", "Payments per second"], UNKNOWN)
     expect_tiles("all nodes dead", unknown | {"Nodes down": (3, "red"), "Shards without a leader": (3, "red")})
     expect("green tiles", lambda: [title for title in tiles if tile(title)[1] == "green"], [])

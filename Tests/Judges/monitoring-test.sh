@@ -59,7 +59,7 @@ begin() {
     end_all
     rm -rf "$files" "$work/data"
     "$suanpan" cluster up "$@" --detach >/dev/null
-    for kind in prometheus alerts grafana; do "$suanpan" cluster generate "$kind" --output "$files"; done
+    for kind in prometheus alerts grafana; do "$suanpan" cluster generate "$kind" --out "$files"; done
     # Prometheus scrapes every second, so that the test need not wait for it.
     sed -i 's/_interval: 5s/_interval: 1s/' "$files/prometheus.yml"
     echo "  - {job_name: clients, static_configs: [{targets: ['$backup_address', '$export_address']}]}" \
@@ -74,7 +74,7 @@ begin() {
 
 # Usage: send FLAGS. Sends payments in the background.
 send() {
-    "$suanpan" load --duration 10m "$@" >>"$work/load.log" 2>&1 &
+    "$suanpan" load --for 10m "$@" >>"$work/load.log" 2>&1 &
     started+=($!)
 }
 
@@ -130,7 +130,7 @@ done
 
 # The healthy cluster. An alert may be pending for a moment, for example while a shard changes its leader. Two may stay
 # pending: the log of a new cluster grows, and other programs may keep this machine's disk busy.
-"$suanpan" load --rate 200 --duration 15s >"$work/load.log" 2>&1 || fail "the small load failed. See $work/load.log"
+"$suanpan" load --rate 200 --for 15s >"$work/load.log" 2>&1 || fail "the small load failed. See $work/load.log"
 fired=$(query "last_over_time(ALERTS{alertstate='firing'}[10m])")
 [ -z "$fired" ] || fail "alerts fire although the cluster is healthy:"$'\n'"$fired"
 await "full availability" finds "cluster:suanpan_availability:ratio == 1"
@@ -148,7 +148,7 @@ leg=$("$suanpan" exchange pay --merchant 5005 --amount 7.75 2>&1 | grep -o '3005
 "$suanpan" participants set 3003 --status suspended >/dev/null
 "$suanpan" payment refund "$leg" >/dev/null 2>&1
 card=$("$suanpan" pay --debtor 3006 --card tok_1 --creditor 3002 --amount 1.00 2>/dev/null | grep -om 1 '^3006-[0-9-]*')
-"$suanpan" cluster certificates revoke card-issuer-3006 >/dev/null
+"$suanpan" admin certificates revoke card-issuer-3006 >/dev/null
 await_alerts CardIssuerDown
 "$suanpan" payment refund "$card" >/dev/null 2>&1
 while "$suanpan" window cut-off >/dev/null 2>&1; do :; done
@@ -156,10 +156,10 @@ while "$suanpan" window cut-off >/dev/null 2>&1; do :; done
 authority=$SUANPAN_DIR/certificates/ca
 openssl x509 -in "$authority.pem" -signkey "$authority.key" -days 20 -out "$work/ca.pem"
 mv "$work/ca.pem" "$authority.pem"
-"$suanpan" cluster certificates renew node-3 >/dev/null
-"$suanpan" cluster certificates renew gateway-server >/dev/null
-"$suanpan" cluster clock 1 --ahead 1h >/dev/null
-"$suanpan" cluster disk 2 --full >/dev/null
+"$suanpan" admin certificates renew node-3 >/dev/null
+"$suanpan" admin certificates renew gateway-server >/dev/null
+"$suanpan" fault clock 1 --ahead 1h >/dev/null
+"$suanpan" fault disk 2 --full >/dev/null
 # Now the alerts seem to be made by another version.
 sed -i "s/version!='[^']*'/version!='0.0.0'/" "$files/alerts.yml"
 kill -HUP "$prometheus"
@@ -169,7 +169,7 @@ await_alerts CardBooksDiffer ExchangeUnresolved
 rm "$SUANPAN_DIR/gateway/exchanges.sqlite"
 await_alerts ProviderDown
 # Two of three cities.
-"$suanpan" cluster kill 1,2,3,4 >/dev/null
+"$suanpan" fault kill 1,2,3,4 >/dev/null
 await_alerts NoLeader NodeDown GatewayCheckFailing GatewayBehind BackupBehind AvailabilityBurn
 await "no availability" finds "cluster:suanpan_availability:ratio == 0"
 "$suanpan" cluster down >/dev/null
@@ -179,36 +179,36 @@ await_alerts GatewayDown ExportBehind
 # Each node has every shard. Node 3 misses the next maps, the rebalance waits for it, and then it counts as dead.
 begin --nodes 3 --shards 1 --no-authorisation
 await "the first map" finds "count(suanpan_map_number) == 3"
-"$suanpan" cluster partition 3 >/dev/null
-await "the loss of node 3" eval '"$suanpan" cluster rebalance --dry-run 2>&1 | grep "waits for node 3" >/dev/null'
-"$suanpan" cluster rebalance >"$work/rebalance.log" 2>&1 &
+"$suanpan" fault partition 3 >/dev/null
+await "the loss of node 3" eval '"$suanpan" admin rebalance --dry-run 2>&1 | grep "waits for node 3" >/dev/null'
+"$suanpan" admin rebalance >"$work/rebalance.log" 2>&1 &
 started+=($!)
 await_alerts MoveStuck MapStale
-"$suanpan" cluster dead-after 1s >/dev/null
+"$suanpan" admin dead-after 1s >/dev/null
 await_alerts NodeIrreplaceable
 # A new node takes its place. Prometheus follows, and no alert stays.
-"$suanpan" cluster kill 3 >/dev/null
-"$suanpan" cluster add-node --city "$(query "up{node='3'}" | grep -oP 'city="\K[^"]+')" >/dev/null
-"$suanpan" cluster decommission 3 >/dev/null
+"$suanpan" fault kill 3 >/dev/null
+"$suanpan" admin add-node --city "$(query "up{node='3'}" | grep -oP 'city="\K[^"]+')" >/dev/null
+"$suanpan" admin decommission 3 >/dev/null
 await "the replicas of node 4" finds "suanpan_replicas_held{node='4'} == 2"
 await "no alert after the move" \
     finds "absent(ALERTS{alertname!~'Suanpan(DiskFillingUp|DiskSlow|FaultActive|NoBackup)'})"
 
 # Node 1 has the directory and shard 2, and node 2 has shard 1. No bank responds.
 begin --nodes 2 --shards 2 --replicas 1 --no-authorisation
-"$suanpan" cluster partition 1 >/dev/null
-"$suanpan" load --rate 100 --duration 1s >>"$work/load.log" 2>&1 || true
+"$suanpan" fault partition 1 >/dev/null
+"$suanpan" load --rate 100 --for 1s >>"$work/load.log" 2>&1 || true
 "$suanpan" window cut-off >/dev/null
 await_alerts CreditsDelayed WindowNotClosing
-"$suanpan" cluster heal >/dev/null
-"$suanpan" cluster clock all --ahead 5m >/dev/null
+"$suanpan" fault heal >/dev/null
+"$suanpan" fault clock all --ahead 5m >/dev/null
 "$suanpan" pay --debtor 17 --instructing 1 --creditor 2 --amount 0.01 --currency CNY --authorise \
     --response-timeout 5s >/dev/null 2>&1 || true
-"$suanpan" cluster heal >/dev/null
-"$suanpan" cluster disk all --full >/dev/null
+"$suanpan" fault heal >/dev/null
+"$suanpan" fault disk all --full >/dev/null
 await_alerts LedgerTimeAhead TimeoutsStopped
-"$suanpan" cluster heal >/dev/null
-"$suanpan" cluster clock all --ahead 240h >/dev/null
+"$suanpan" fault heal >/dev/null
+"$suanpan" fault clock all --ahead 240h >/dev/null
 "$suanpan" cluster restart 1,2 >/dev/null
 await_alerts ClockAheadOfLog
 
@@ -217,13 +217,13 @@ await_alerts ClockAheadOfLog
 ulimit -n 620
 begin --nodes 2 --shards 2 --replicas 1 --no-authorisation
 data=$SUANPAN_DIR/node-2/data
-"$suanpan" cluster kill 2 >/dev/null
+"$suanpan" fault kill 2 >/dev/null
 cp -a "$data" "$work/older-data"
 "$suanpan" cluster restart 2 >/dev/null
-"$suanpan" cluster disk all --slow 200ms >/dev/null
+"$suanpan" fault disk all --slow 200ms >/dev/null
 send --rate 100
 await_alerts DiskSlow
-"$suanpan" cluster heal >/dev/null
+"$suanpan" fault heal >/dev/null
 
 # The gateway has room for 27 handshakes.
 gateway=$("$suanpan" cluster status --json | grep -o 'https://[^"]*') || true
@@ -239,7 +239,7 @@ send --rate 10 --connections 22
 await_alerts Overloaded LimitFull
 for _ in {1..6}; do end_last_load; done
 
-send --max --batch 8000 --per-shard 4
+send --rate max --batch 8000 --per-shard 4
 # Only a later checkpoint relies on the runs. From an earlier one, the node would write them again.
 await "a horizon of node 2" finds "suanpan_shard_horizon{node='2'} > 0"
 touch "$work/horizon"
@@ -249,14 +249,14 @@ await "the second log file of node 2" [ -e "$data/segment-0000000002.log" ]
 end_last_load
 
 # Node 2 loses its first log file and its runs. The checkpoint has the positions, but nobody has the payments.
-"$suanpan" cluster kill 2 >/dev/null
+"$suanpan" fault kill 2 >/dev/null
 rm "$data/segment-0000000001.log" "$data"/ids-*.run
 "$suanpan" cluster restart 2 >/dev/null
 await_alerts EntriesMissing RunsMissing
 
 # Node 2 comes back with an older copy of its disk. So shard 2 remembers credits that shard 1 does not know. Node 1
 # restarts too, or it would notice the copy.
-"$suanpan" cluster kill 1,2 >/dev/null
+"$suanpan" fault kill 1,2 >/dev/null
 rm -r "$data"
 mv "$work/older-data" "$data"
 "$suanpan" cluster restart 1,2 >/dev/null

@@ -45,7 +45,7 @@ struct CertificatesTests {
     /// Another number is another participant, and no mistyped one.
     @Test(arguments: [
         ("regulatr", "did you mean 'regulator'?"), ("nodes-2", "did you mean 'node-2'?"),
-        ("node-22", "'suanpan cluster certificates' lists all"), ("3", "'suanpan cluster certificates' lists all"),
+        ("node-22", "'suanpan admin certificates' lists all"), ("3", "'suanpan admin certificates' lists all"),
     ])
     func aNameThatIsNotThere(name: String, advice: String) async throws {
         let error = await #expect(throws: Failure.self) { try await changes.revoke([name]) }

@@ -108,7 +108,7 @@ struct ClusterHealthTests {
         try status.putOut(2, of: [1], why: "it has no leader", advice: "start the other nodes")
         for node in [2, 3] {
             status.nodes[node - 1].certificate = NodeStatus.NotVoting(
-                "its certificate is revoked", do: "suanpan cluster certificates renew node-\(node)")
+                "its certificate is revoked", do: "suanpan admin certificates renew node-\(node)")
         }
         #expect(status.health.level == .degraded)
         #expect(try Golden("health-revoked").differences(from: status.health.text(in: here)) == [])

@@ -127,8 +127,8 @@ struct FaultTests {
         status.faults = ["pause of node 2"]
         status.nodes[1].state = .paused
         let text = """
-            degraded: node 2 is paused: suanpan cluster unpause 2
-            fault injection, pause of node 2: suanpan cluster heal
+            degraded: node 2 is paused: suanpan fault heal
+            fault injection, pause of node 2: suanpan fault heal
 
             """
         #expect(status.health.text(in: Workspace()) == text)

@@ -109,7 +109,7 @@ import Testing
         // A real node refuses its certificate.
         try await cluster.run("case $3 in *node-2/*) exit 78;; esac; exec sleep 60") { supervisor in
             try await waitUntil(for: .seconds(10)) { try cluster.running() == [1, 3] }
-            let renew = "suanpan cluster certificates renew node-2"
+            let renew = "suanpan admin certificates renew node-2"
             let error = await #expect(throws: Failure.self) {
                 try await supervisor.restart([NodeID(1), NodeID(2)])
             }

@@ -7,11 +7,11 @@ import SuanpanText
 import SuanpanWorkspace
 import Testing
 
-/// What `cluster kill` and its like act on, and small forms around it.
+/// What `fault kill` and its like act on, and small forms around it.
 struct TargetTests {
     @Test func forms() {
         let targets: [String: Target] = [
-            "3": .node(NodeID(3)), "3,1": .list([NodeID(3), NodeID(1)]), "all": .all, "site:Beijing": .site("Beijing"),
+            "3": .node(NodeID(3)), "3,1": .list([NodeID(3), NodeID(1)]), "all": .all, "city:Beijing": .site("Beijing"),
             "leader:7": .leader(ShardID(7)), "leader:directory": .leader(.directory), "leader:busiest": .busiest,
         ]
         for (text, target) in targets {
@@ -30,12 +30,12 @@ struct TargetTests {
         func nodes(_ text: String) throws -> [UInt32] {
             try #require(Target(text)).nodes(in: status).map(\.rawValue)
         }
-        #expect(try nodes("site:shanghai") == [3, 4])
-        #expect(try nodes("site:Shanghai-B") == [4])
-        #expect(try nodes("site:6") == [6])
+        #expect(try nodes("city:shanghai") == [3, 4])
+        #expect(try nodes("data-centre:Shanghai-B") == [4])
+        #expect(try nodes("data-centre:6") == [6])
         #expect(try nodes("3,1") == [3, 1])
         #expect(try nodes("all") == [1, 2, 3, 4, 5, 6])
-        #expect(throws: Failure.self) { try nodes("site:Paris") }
+        #expect(throws: Failure.self) { try nodes("city:Paris") }
         #expect(throws: Failure.self) { try nodes("7") }
         #expect(throws: Failure.self) { try nodes("1,7") }
         #expect(throws: Failure.self) { try nodes("leader:3") }

@@ -18,7 +18,7 @@ struct DeterminismTests {
     @Test("is another one with another seed")
     func otherHash() throws {
         let simulator = try Simulator()
-        let hashes = try [1, 2].map { try simulator.run(["--seed", "\($0)", "--duration", "5s"]).hash }
+        let hashes = try [1, 2].map { try simulator.run(["--seed", "\($0)", "--for", "5s"]).hash }
         #expect(hashes[0] != nil && hashes[1] != nil && hashes[0] != hashes[1])
     }
 

@@ -14,7 +14,7 @@ struct SimScenarioTests {
           - {at: 5s, kill: leader:busiest, for: 1s}
           - {after: 1, pause: leader:1, for: 1s}
           - {after: 2, powerOff: 2, for: 1s}
-          - {after: 3, partition: {from: site:Beijing, to: 3, oneWay: true}, for: 1s}
+          - {after: 3, partition: {from: city:Beijing, to: 3, oneWay: true}, for: 1s}
           - {after: 4, slow: {node: 1, delay: 50ms}, for: 1s}
           - {after: 5, reset: 2, for: 1s}
           - {after: 6, wait: 500ms, disk: {node: 3, stall: 800ms}}

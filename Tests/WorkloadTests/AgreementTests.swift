@@ -70,7 +70,7 @@ struct AgreementTests {
         #expect(try AgreementBook(path: path).all().map(\.number) == [first.number])
     }
 
-    /// 'suanpan cluster recover --accept-loss' lets the log continue at an earlier index.
+    /// 'suanpan admin recover --accept-loss' lets the log continue at an earlier index.
     @Test("a new agreement never replaces another one that was signed at the same position in the log")
     func repeatedPlaces() throws {
         let book = try AgreementBook(path: path)

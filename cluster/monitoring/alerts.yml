@@ -74,7 +74,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "A credit stream of shard {{ $labels.shard }} has halted. Some creditors are not credited."
-          remedy: "If disks were copied back from old images: suanpan cluster recover --copied-back<%dir%>"
+          remedy: "If disks were copied back from old images: suanpan admin recover --copied-back<%dir%>"
           runbook: "docs/operating/runbook.md#credits-between-shards-have-stopped"
       # more than 8 windows are unsettled
       - alert: SuanpanSettlementBacklog
@@ -129,7 +129,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The clock is days ahead of the log of shard {{ $labels.shard }}. Its payments wait."
-          remedy: "If the date is wrong, set the clocks. If it is right: suanpan window calendar confirm --date
+          remedy: "If the date is wrong, set the clocks. If it is right: suanpan window calendar confirm --day
             YYYYMMDD<%dir%>"
           runbook: "docs/operating/runbook.md#a-clock-is-wrong"
       # ledger time is over 2 s ahead of the clock
@@ -220,7 +220,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Node {{ $labels.member }} is dead, and no other node can take {{ $value }} of its replicas."
-          remedy: "Start it, or add a node in its city: suanpan cluster add-node --city CITY<%dir%>"
+          remedy: "Start it, or add a node in its city: suanpan admin add-node --city CITY<%dir%>"
           runbook: "docs/operating/monitoring.md#when-nodes-come-and-go"
       # a move, a decommission or a rebalance is blocked, or a learner copies nothing
       - alert: SuanpanMoveStuck
@@ -270,7 +270,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The certificate of node {{ $labels.node }} expires in {{ $value | humanizeDuration }}."
-          remedy: "Rotate its CA, which expires too: suanpan cluster certificates new-authority<%dir%>"
+          remedy: "Rotate its CA, which expires too: suanpan admin certificates new-authority<%dir%>"
           runbook: "docs/operating/runbook.md#certificates"
       # a loop iteration took over 0.1 s: a bug
       - alert: SuanpanEventLoopStall
@@ -288,7 +288,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Node {{ $labels.node }} still has an injected fault."
-          remedy: "End all faults: suanpan cluster heal<%dir%>"
+          remedy: "End all faults: suanpan fault heal<%dir%>"
           runbook: "docs/reference/metrics.md#alerts"
       # less than 2 GiB are free
       - alert: SuanpanDiskFull
@@ -455,5 +455,5 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The certificate of gateway {{ $labels.gateway }} expires in {{ $value | humanizeDuration }}."
-          remedy: "Rotate its CA, which expires too: suanpan cluster certificates new-authority<%dir%>"
+          remedy: "Rotate its CA, which expires too: suanpan admin certificates new-authority<%dir%>"
           runbook: "docs/operating/runbook.md#certificates"

@@ -5,4 +5,4 @@ name: all-nodes-killed
 cluster: {nodes: 3, shards: 6}
 faults:
   - {at: 5s, kill: all, for: 1s}
-  - {after: 1, wait: 3s, powerOff: all, for: 1s}
+  - {after: 1, wait: 3s, power-off: all, for: 1s}

@@ -4,5 +4,5 @@ version: 1
 name: asymmetric-partition
 cluster: {nodes: 3, shards: 6}
 faults:
-  - {at: 5s, partition: {from: 1, to: [2, 3], oneWay: true}, for: 4s}
-  - {after: 1, wait: 2s, partition: {from: [1, 3], to: 2, oneWay: true}, for: 4s}
+  - {at: 5s, partition: {from: 1, to: [2, 3], one-way: true}, for: 4s}
+  - {after: 1, wait: 2s, partition: {from: [1, 3], to: 2, one-way: true}, for: 4s}

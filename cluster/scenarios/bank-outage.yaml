@@ -5,5 +5,5 @@ version: 1
 name: bank-outage
 cluster: {nodes: 3, shards: 6}
 faults:
-  - {at: 5s, bank: 17, for: 8s}
-expect: {bank: {outage: 1s, recovery: 20s}}
+  - {at: 5s, kill: bank:17, for: 8s}
+expect: {kill bank: {outage: 1s, recovery: 20s}}

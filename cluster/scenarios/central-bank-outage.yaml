@@ -5,5 +5,5 @@ name: central-bank-outage
 cluster: {nodes: 3, shards: 6}
 windows: 1s
 faults:
-  - {at: 5s, centralBank: down, for: 6s}
-expect: {centralBank: {outage: 1s, recovery: 10s}}
+  - {at: 5s, kill: central-bank, for: 6s}
+expect: {kill central-bank: {outage: 1s, recovery: 10s}}

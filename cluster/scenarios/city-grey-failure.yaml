@@ -2,7 +2,7 @@
 # other one, and slowed it down. 5.2 million payments failed in ten hours.
 version: 1
 name: city-grey-failure
-cluster: {sites: 3x2, shards: 12}
+cluster: {cities: 3x2, shards: 12}
 faults:
-  - {at: 5s, slow: {node: site:Beijing, delay: 100ms, rate: 500KB}, for: 8s}
-  - {at: 8s, reset: site:Beijing, for: 2s}
+  - {at: 5s, slow: {node: city:Beijing, delay: 100ms, bandwidth: 500KB}, for: 8s}
+  - {at: 8s, reset: city:Beijing, for: 2s}

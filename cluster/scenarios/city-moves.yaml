@@ -6,4 +6,4 @@ cluster: {nodes: 3, shards: 6}
 faults:
   - {at: 5s, add-node: {city: Chengdu, count: 2, rebalance: false}}
   - {after: 1, rebalance: all}
-  - {after: 2, decommission: site:Shenzhen}
+  - {after: 2, decommission: city:Shenzhen}

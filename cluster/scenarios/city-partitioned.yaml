@@ -2,6 +2,6 @@
 # that the other side did not have. The repair took 24 hours.
 version: 1
 name: city-partitioned
-cluster: {sites: 3x2, shards: 12}
+cluster: {cities: 3x2, shards: 12}
 faults:
-  - {at: 5s, partition: site:Beijing, for: 10s}
+  - {at: 5s, partition: city:Beijing, for: 10s}

@@ -2,9 +2,9 @@
 # stopped for hours.
 version: 1
 name: city-power-loss-at-peak
-cluster: {sites: 3x2, shards: 12}
-load: {rate: 70%, warmUp: 2s}
+cluster: {cities: 3x2, shards: 12}
+load: {rate: 70%, warm-up: 2s}
 faults:
-  - {at: 5s, powerOff: site:Shenzhen, for: 8s}
-  - {after: 1, wait: 3s, powerOff: site:Beijing, for: 4s}
+  - {at: 5s, power-off: city:Shenzhen, for: 8s}
+  - {after: 1, wait: 3s, power-off: city:Beijing, for: 4s}
 expect: {collapse: never}

@@ -2,8 +2,8 @@
 # others, HotOS 2021).
 version: 1
 name: city-returns-at-peak
-cluster: {sites: 3x2, shards: 12}
-load: {rate: 70%, warmUp: 2s, for: 20s}
+cluster: {cities: 3x2, shards: 12}
+load: {rate: 70%, warm-up: 2s, for: 20s}
 faults:
-  - {at: 5s, powerOff: site:Shenzhen, for: 8s}
+  - {at: 5s, power-off: city:Shenzhen, for: 8s}
 expect: {collapse: never}

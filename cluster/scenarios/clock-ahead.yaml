@@ -4,5 +4,5 @@ version: 1
 name: clock-ahead
 cluster: {nodes: 3, shards: 6}
 faults:
-  - {at: 5s, clock: {node: leader:busiest, jump: +3s}, for: 5s}
-  - {after: 1, wait: 2s, clock: {node: leader:busiest, jump: -3s}, for: 5s}
+  - {at: 5s, clock: {node: leader:busiest, ahead: 3s}, for: 5s}
+  - {after: 1, wait: 2s, clock: {node: leader:busiest, behind: 3s}, for: 5s}

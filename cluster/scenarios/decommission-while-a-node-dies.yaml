@@ -2,7 +2,7 @@
 # another city, so that shards need the votes of the replicas that are moving.
 version: 1
 name: decommission-while-a-node-dies
-cluster: {sites: 3x2, shards: 12}
+cluster: {cities: 3x2, shards: 12}
 faults:
   - {at: 5s, decommission: 1}
   - {at: 5.5s, kill: 2, for: 2s}

@@ -7,4 +7,4 @@ faults:
   - {at: 3s, disk: {node: leader:busiest, stall: 800ms}}
   - {after: 1, wait: 1s, disk: {node: leader:busiest, full: true}, for: 2s}
   - {after: 2, wait: 1s, disk: {node: leader:busiest, slow: 30ms}, for: 2s}
-  - {after: 3, wait: 1s, disk: {node: leader:busiest, failSync: 5}, for: 1s}
+  - {after: 3, wait: 1s, disk: {node: leader:busiest, fail-sync: 5}, for: 1s}

@@ -3,7 +3,7 @@
 version: 1
 name: growth-at-peak
 cluster: {nodes: 3, shards: 6}
-load: {rate: 70%, warmUp: 2s}
+load: {rate: 70%, warm-up: 2s}
 faults:
   - {at: 5s, add-node: [Beijing, Shanghai, Shenzhen]}
 expect: {collapse: never}

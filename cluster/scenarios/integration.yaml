@@ -9,6 +9,6 @@ traps: {for: 75s}
 faults:
   - {at: 1s, reset: {clients: all}, for: 500ms}
   - {after: 1, wait: 500ms, kill: leader:1, for: 1s}
-  - {after: 2, wait: 500ms, pauseGateway: 1, for: 2s}
-  - {after: 3, wait: 500ms, gateway: 1, for: 1s}
+  - {after: 2, wait: 500ms, pause: gateway:1, for: 2s}
+  - {after: 3, wait: 500ms, kill: gateway:1, for: 1s}
   - {after: 4, wait: 1s, partition: {clients: all}, for: 11s}

@@ -2,7 +2,7 @@
 version: 1
 name: kills-at-peak
 cluster: {nodes: 3, shards: 6}
-load: {rate: 70%, connections: 16, warmUp: 2s, for: 40s}
+load: {rate: 70%, connections: 16, warm-up: 2s, for: 40s}
 faults:
   - {at: 5s, kill: leader:busiest, for: 500ms}
   - {at: 8s, kill: leader:busiest, for: 500ms}

@@ -5,6 +5,6 @@ name: machine-power-loss
 cluster: {nodes: 3, shards: 6}
 load: {rate: 10000}
 faults:
-  - {at: 5s, powerOff: leader:busiest, for: 2s}
-  - {after: 1, wait: 2s, powerOff: leader:busiest, for: 2s}
-  - {after: 2, wait: 2s, powerOff: leader:busiest, for: 2s}
+  - {at: 5s, power-off: leader:busiest, for: 2s}
+  - {after: 1, wait: 2s, power-off: leader:busiest, for: 2s}
+  - {after: 2, wait: 2s, power-off: leader:busiest, for: 2s}

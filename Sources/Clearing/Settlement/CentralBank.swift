@@ -75,10 +75,10 @@ package struct CentralBank: Codable, Hashable, Sendable {
                     + Self.copiedBack
             case .oldEpoch(let epoch, let recorded):
                 "the cluster is in epoch \(epoch), and a recovery has recorded epoch \(recorded). Unless it still "
-                    + "runs, it was interrupted, or the disks are old copies: run 'suanpan cluster recover'"
+                    + "runs, it was interrupted, or the disks are old copies: run 'suanpan admin recover'"
             case .repeatedEpoch(let epoch):
                 "it knows epoch \(epoch) from another recovery. To keep this cluster, give it a new epoch: "
-                    + "run 'suanpan cluster recover --copied-back' in this workspace"
+                    + "run 'suanpan admin recover --copied-back' in this workspace"
             case .noDifference(let epoch):
                 "it has not booked the difference of epoch \(epoch). Restore its file central-bank.json"
             case .notNext(let window, let last):
@@ -95,7 +95,7 @@ package struct CentralBank: Codable, Hashable, Sendable {
         }
 
         private static let copiedBack =
-            "Nothing was changed. If the disks of all nodes are old copies, run 'suanpan cluster recover "
+            "Nothing was changed. If the disks of all nodes are old copies, run 'suanpan admin recover "
             + "--copied-back'. Otherwise run 'suanpan audit', and keep the data"
     }
 

@@ -102,8 +102,8 @@ package enum BackupError: Error, Hashable, Sendable, CustomStringConvertible {
                 + "a rehearsal, stop it. If it is the real cluster, keep this directory, and back up into an empty one"
         case .copiedBack(let node):
             "node \(node) lacks or contradicts what the backup has. Was the cluster started from old copies of its "
-                + "disks? To keep what the backup has, move the data of all nodes away, and run 'suanpan cluster "
-                + "restore DIR'. To keep what the nodes have: 'suanpan cluster recover --copied-back --without-backup'"
+                + "disks? To keep what the backup has, move the data of all nodes away, and run 'suanpan admin "
+                + "restore DIR'. To keep what the nodes have: 'suanpan admin recover --copied-back --without-backup'"
         case .conflict(let shard, let node):
             "node \(node) has other entries of \(name(shard)) than the backup. To keep the backup's, start the node on "
                 + "an empty disk, and repeat the command. To keep the node's, leave out the backup"

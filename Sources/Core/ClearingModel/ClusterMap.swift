@@ -62,7 +62,7 @@ public struct ClusterMap: Hashable, Sendable {
     public var number: UInt64 = 1
     /// The random number of the `cluster init` that founded the cluster. Nodes of two foundings refuse each other.
     public var founding: UInt64
-    /// Every node's program must know this version. Only `cluster upgrade` raises it.
+    /// Every node's program must know this version. Only `admin upgrade` raises it.
     public var requiredVersion = ClusterVersion.highest
     /// The version that leaders write. It follows `requiredVersion` when no node can start an older program any more.
     public var activeVersion = ClusterVersion.highest

@@ -1,6 +1,6 @@
 import SuanpanClearingModel
 
-/// One step of `cluster recover` on one node. Also a node on an empty disk serves it.
+/// One step of `admin recover` on one node. Also a node on an empty disk serves it.
 ///
 /// A step is harmless when repeated, unless it offers an incarnation: the node may have another empty disk by then.
 public struct RecoveryRequest: Request, Hashable {

@@ -17,7 +17,7 @@ extension Supervisor {
     func launch(_ children: [Child]) async throws {
         try requireRunning()
         if let node = children.compactMap(\.node).first { try requireNodesHere(node) }
-        // After `cluster recover`, the data of such a node contradicts that of its shards.
+        // After `admin recover`, the data of such a node contradicts that of its shards.
         for node in try workspace.state().nodes where children.contains(.node(node.id)) {
             if workspace.isGivenUp(node), let error = workspace.refusal(of: node) { throw error }
         }

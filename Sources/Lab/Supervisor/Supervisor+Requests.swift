@@ -63,7 +63,7 @@ extension Supervisor {
                 fault, for: duration, keeper: endsWithCaller ? caller : nil, acceptsLoss: acceptsLoss)
         case .heal(let numbers):
             if let wrong = numbers.first(where: { !now.faults.map(\.number).contains($0) }) {
-                throw Failure.usage("there is no fault \(wrong): 'suanpan cluster faults' lists them")
+                throw Failure.usage("there is no fault \(wrong): 'suanpan fault list' lists them")
             }
             return try await change { try await $0.heal { numbers.isEmpty || numbers.contains($0.number) } }
         case .end(let number): return try await change { try await $0.heal { $0.number == number } }

@@ -21,7 +21,7 @@ extension Admin {
                     throw Failure(
                         .refused,
                         "\(reply.message): set the clocks, or name the right day with "
-                            + "'suanpan window calendar confirm --date YYYYMMDD'")
+                            + "'suanpan window calendar confirm --day YYYYMMDD'")
                 }
                 return reply.result == .done
             }

@@ -67,7 +67,7 @@ package struct CertificateChanges: Sendable {
             try workspace.update { $0.newAuthority = step.next }
             guard let next = step.next else { return }
             if admin.processes == nil {
-                return progress("then type 'suanpan cluster certificates new-authority' again")
+                return progress("then type 'suanpan admin certificates new-authority' again")
             }
             step = next
         }
@@ -109,7 +109,7 @@ package struct CertificateChanges: Sendable {
     private func reportConsequences(of revoked: [Certificates.Entry], in all: [Certificates.Entry]) async throws {
         func remedy(_ entries: [Certificates.Entry]) -> String {
             let names = entries.map(\.name).joined(separator: " ")
-            return "'suanpan cluster certificates renew \(names)' changes this"
+            return "'suanpan admin certificates renew \(names)' changes this"
         }
         if revoked.contains(where: { !$0.nodes.isEmpty }) {
             // Some may have been revoked before. Only all of them together show whether a quorum is left.

@@ -150,8 +150,8 @@ package struct Recoverer: Sendable {
             try await admin.returnLostTransfers()
         } catch {
             progress(
-                "the lost deposits and withdrawals are not back: \(error). New payments wait until 'cluster "
-                    + "resume-payments' succeeds, in the workspace that has the central bank's books")
+                "the lost deposits and withdrawals are not back: \(error). New payments wait until 'admin "
+                    + "reopen' succeeds, in the workspace that has the central bank's books")
         }
     }
 
@@ -197,7 +197,7 @@ package struct Recoverer: Sendable {
             throw Failure(
                 .recoveryRefused,
                 "the backup in \(place) may have payments that old images lack. To keep them, move the data of all "
-                    + "nodes away, and run 'suanpan cluster restore DIR'. To keep what the nodes have, give "
+                    + "nodes away, and run 'suanpan admin restore DIR'. To keep what the nodes have, give "
                     + "--without-backup. Nothing was changed")
         }
         guard let backup else {
@@ -215,7 +215,7 @@ package struct Recoverer: Sendable {
         Failure(
             .recoveryRefused,
             (node.map { "node \($0) has data" } ?? "every shard has a leader")
-                + ", and a restore needs empty disks. Nothing was changed. For single shards, see 'suanpan cluster "
+                + ", and a restore needs empty disks. Nothing was changed. For single shards, see 'suanpan admin "
                 + "recover --backup DIR'")
     }
 

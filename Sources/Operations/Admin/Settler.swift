@@ -145,7 +145,7 @@ package struct Settler: Sendable {
     private func request(toConfirm difference: CentralBank.Difference) -> String {
         """
         the difference after the loss is not booked, and no window is settled before it. To book it:
-            suanpan settle --confirm \(difference.digestText)\(file.map { " --file \($0)" } ?? "")
+            suanpan settle --confirm \(difference.digestText)\(file.map { " --out \($0)" } ?? "")
         """
     }
 

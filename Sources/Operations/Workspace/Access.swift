@@ -62,7 +62,7 @@ package enum Access {
         } catch {
             throw Failure(
                 .certificate,
-                "\(certificates.certificate(name)): \(error). 'suanpan cluster certificates renew "
+                "\(certificates.certificate(name)): \(error). 'suanpan admin certificates renew "
                     + "\(name)' makes a new one")
         }
         return ClientIdentity(credentials: credentials, participants: participants, renew: load)

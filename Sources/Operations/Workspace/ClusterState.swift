@@ -12,7 +12,7 @@ package struct ClusterState: Codable, Hashable, Sendable {
         package var address: String
         package var port: UInt16
         package var admin: UInt16
-        /// `cluster recover` has given up the node's disks up to this incarnation. Their data contradicts that of their
+        /// `admin recover` has given up the node's disks up to this incarnation. Their data contradicts that of their
         /// shards, so the node must not start with one of them.
         package var lostIncarnation: Incarnation?
 
@@ -66,7 +66,7 @@ package struct ClusterState: Codable, Hashable, Sendable {
     package var recoveries: RecoveryRecord?
     /// The nodes that have left the map. Their folders stay.
     package var dropped: [NodeID] = []
-    /// The last `cluster add-node` that was interrupted.
+    /// The last `admin add-node` that was interrupted.
     package var unwatched: Addition?
     /// Only a workspace that has created its cluster may found it.
     package var founding = Founding.done

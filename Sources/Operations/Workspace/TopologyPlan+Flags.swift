@@ -4,7 +4,7 @@ import SuanpanConfiguration
 
 extension TopologyPlan {
     /// The shape of a new cluster, as the user gives it in flags: `cluster up --nodes 6 --shards 12 --replicas 3
-    /// --sites 3x2`. Nodes with consecutive numbers are in the same data centre.
+    /// --cities 3x2`. Nodes with consecutive numbers are in the same data centre.
     ///
     /// - Parameter sites: the number of cities, and the number of data centres in each city. With `nil`, one city for
     ///   each machine, but at most three. From six machines on, each city then has two data centres.
@@ -16,7 +16,7 @@ extension TopologyPlan {
         let machines = nodes / nodesPerMachine
         var grid = SiteGrid(nodes: machines)
         if let sites {
-            guard let wanted = SiteGrid(sites) else { throw Failure.usage("--sites '\(sites)': \(SiteGrid.form)") }
+            guard let wanted = SiteGrid(sites) else { throw Failure.usage("--cities '\(sites)': \(SiteGrid.form)") }
             grid = wanted
         }
         try require("--nodes", nodes, in: 1...Limits.maximumNodes)
@@ -27,7 +27,7 @@ extension TopologyPlan {
         }
         guard nodes >= grid.count else {
             throw Failure.usage(
-                "--sites \(grid) has \(grid.count) data centres but there are only \(nodes) nodes: "
+                "--cities \(grid) has \(grid.count) data centres but there are only \(nodes) nodes: "
                     + "give every data centre a node, or fewer sites")
         }
         guard replicas <= nodes else {

@@ -30,7 +30,7 @@ extension Workspace {
         return .configuration("node \(node.id) cannot start, because \(problem.why): \(problem.advice)")
     }
 
-    /// Whether `cluster recover` has continued without the disk that the node has. Only the workspace knows that.
+    /// Whether `admin recover` has continued without the disk that the node has. Only the workspace knows that.
     package func isGivenUp(_ node: ClusterState.Node) -> Bool {
         guard let lost = node.lostIncarnation, let incarnation = incarnation(of: node.id) else { return false }
         return incarnation <= lost
@@ -65,7 +65,7 @@ extension Workspace {
     package var allDisksLost: Failure {
         .configuration(
             "the cluster in \(root) was founded before, and no node has its data any more. It is never founded again. "
-                + "Bring the data directories back, or restore a backup: 'suanpan cluster restore DIR'. "
+                + "Bring the data directories back, or restore a backup: 'suanpan admin restore DIR'. "
                 + "Without both, the payments are lost: 'suanpan cluster purge' makes room for a new cluster, "
                 + "which has another id")
     }

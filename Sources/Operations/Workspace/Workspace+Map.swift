@@ -17,7 +17,7 @@ extension Workspace {
                     state.node(node.id)?.listeners == ClusterState.Node(node).listeners
                 }
                 // The file may have other addresses than the last map: for NAT, for the next start, or from a
-                // `cluster readdress` that is not finished.
+                // `admin readdress` that is not finished.
                 guard state.seeds == nil else { return isAsBefore(mapped) ? mapped.moved(to: own) : mapped }
                 return isAsBefore(own) ? own.moved(to: mapped) : own
             }

@@ -94,7 +94,7 @@ extension NodeConfiguration {
                 default: own + [certificates.authority, certificates.revoked].compactMap { $0 }
                 }
             let names = files.joined(separator: ", ")
-            let remedy = ". Check the clock, or renew it: suanpan cluster certificates renew node-\(node)"
+            let remedy = ". Check the clock, or renew it: suanpan admin certificates renew node-\(node)"
             throw NodeFailure(
                 isConfiguration: !error.mayPass, description: "\(names): \(error)" + (error.mayPass ? remedy : ""))
         }

@@ -109,7 +109,7 @@ package struct GatewayFile: Hashable, Sendable {
         return """
             # The gateways of this cluster. 'suanpan gateway add' rewrites this file.
             version: 1
-            # After a change: suanpan cluster certificates renew gateway-server
+            # After a change: suanpan admin certificates renew gateway-server
             hosts: \(JSON.text(hosts))
             \(store.map { "store: \(JSON.text($0))" } ?? "# store: \(Self.storeForm)")
             logFormat: \(logFormat.rawValue)

@@ -10,9 +10,9 @@ struct FaultFormat {
     private static let bytesOfRecord = 128.0
     private static let units: [(name: String, bytes: UInt64)] = [("MB", 1_000_000), ("KB", 1_000), ("B", 1)]
 
-    private static let linkKeys = ["node", "from", "to", "oneWay"]
+    private static let linkKeys = ["node", "from", "to", "one-way"]
     private static let paceKeys = ["delay", "rate"]
-    private static let diskKeys = ["node", "stall", "slow", "full", "failWrite", "failSync"]
+    private static let diskKeys = ["node", "stall", "slow", "full", "fail-write", "fail-sync"]
 
     /// Says which nodes, sites and shards exist. `nil` = this is known only when the scenario runs.
     let cluster: Scenario.Cluster?
@@ -49,12 +49,12 @@ struct FaultFormat {
         case .loseResponse: return .insideGateways(GatewayFault(.loseResponse, count: try count(value)))
         case .repeatEvents: return .insideGateways(GatewayFault(.repeatEvents, count: try count(value)))
         case .delayResponse:
-            let block = try value.block("'delayResponse'", keys: ["count", "delay"])
+            let block = try value.block("'delay-response'", keys: ["count", "delay"])
             let delay = try milliseconds(try block.required("delay"), "delay")
             let count = try count(try block.required("count"))
             return .insideGateways(GatewayFault(.delayResponse(milliseconds: delay), count: count))
         case .refuseRequest:
-            let block = try value.block("'refuseRequest'", keys: ["count", "status"])
+            let block = try value.block("'refuse-request'", keys: ["count", "status"])
             let status = try block.required("status")
             _ = try status.choice("status", of: GatewayFault.refusals.map { "\($0)" })
             let effect = GatewayFault.Effect.refuseRequest(status: try status.number("status", in: 400...599))
@@ -109,7 +109,7 @@ struct FaultFormat {
             throw value.error("the cluster has no site '\(name)'", "its sites are \(known)")
         case .machine(let name) where cluster.nodes(onMachine: name).isEmpty:
             throw value.error(
-                "the cluster has no machine '\(name)'", "with 'nodesPerMachine', its machines are m1, m2 and so on")
+                "the cluster has no machine '\(name)'", "with 'nodes-per-machine', its machines are m1, m2 and so on")
         case .leader(let shard) where Int(shard.rawValue) > cluster.shards,
             .follower(let shard) where Int(shard.rawValue) > cluster.shards:
             throw value.error("the cluster has no shard \(shard)", "its shards are 1 to \(cluster.shards)")
@@ -155,7 +155,7 @@ struct FaultFormat {
         let block = try value.block("'\(kind.rawValue)'", keys: Self.linkKeys + moreKeys)
         let forms = ["node", "from", "clients"].filter { block[$0] != nil }
         let isPair = forms == ["from"]
-        guard forms.count == 1, isPair || (block["to"] == nil && block["oneWay"] == nil) else {
+        guard forms.count == 1, isPair || (block["to"] == nil && block["one-way"] == nil) else {
             let clients = moreKeys.contains("clients") ? ", or 'clients'" : ""
             throw value.error("it is not clear which links are meant", "give 'node', or 'from' and 'to'\(clients)")
         }
@@ -164,7 +164,7 @@ struct FaultFormat {
         let from = try target(try block.required("from"))
         let to = try target(try block.required("to"))
         guard from != to else { throw value.error("both ends are \(from)", "name two different ends") }
-        return .between(from, to, isOneWay: try block["oneWay"]?.flag("oneWay") ?? false)
+        return .between(from, to, isOneWay: try block["one-way"]?.flag("one-way") ?? false)
     }
 
     private func around(_ value: YAMLValue) throws(ConfigurationError) -> Fault.Links {
@@ -195,7 +195,7 @@ struct FaultFormat {
         }
         if let rate = block["rate"] { pace.bytesPerSecond = try bytes(rate) }
         guard pace != Fault.Pace() else {
-            throw value.error("'slow' does not say how slow", "add 'delay: 50ms', or 'rate: 500KB' for the bandwidth")
+            throw value.error("'slow' does not say how slow", "add 'delay: 50ms', or 'bandwidth: 500KB' for the bandwidth")
         }
         return pace
     }
@@ -226,14 +226,14 @@ struct FaultFormat {
         guard faults.count == 1 else {
             throw value.error(
                 "'disk' needs one fault, but has \(faults.count)",
-                "give 'stall: 800ms', 'slow: 20ms', 'full: true', 'failWrite: 1' or 'failSync: 1'")
+                "give 'stall: 800ms', 'slow: 20ms', 'full: true', 'fail-write: 1' or 'fail-sync: 1'")
         }
         if let delay = block["slow"] { return .disk(node, .slow(milliseconds: try milliseconds(delay, "slow"))) }
-        if let count = block["failWrite"] {
-            return .disk(node, .failWrite(try count.number("failWrite", in: 1...1_000_000)))
+        if let count = block["fail-write"] {
+            return .disk(node, .failWrite(try count.number("fail-write", in: 1...1_000_000)))
         }
-        if let count = block["failSync"] {
-            return .disk(node, .failSync(try count.number("failSync", in: 1...1_000_000)))
+        if let count = block["fail-sync"] {
+            return .disk(node, .failSync(try count.number("fail-sync", in: 1...1_000_000)))
         }
         guard let full = block["full"] else { return .disk(node, .stall) }
         guard try full.flag("full") else { throw full.error("a disk that is not full is no fault", "write true") }
@@ -293,8 +293,8 @@ extension FaultFormat {
                 case .stall: .init("stall", seconds.timeText)
                 case .slow(let milliseconds): .init("slow", time(milliseconds))
                 case .full: .init("full", true)
-                case .failWrite(let number): .init("failWrite", number)
-                case .failSync(let number): .init("failSync", number)
+                case .failWrite(let number): .init("fail-write", number)
+                case .failSync(let number): .init("fail-sync", number)
                 }
             return [.init(name, Node(line: [.init("node", node(target)), what]))] + (disk == .stall ? [] : [end])
         case .clock(let target, let milliseconds):
@@ -318,7 +318,7 @@ extension FaultFormat {
         switch links {
         case .around(let target): [.init("node", node(target))]
         case .between(let from, let to, let isOneWay):
-            [.init("from", node(from)), .init("to", node(to)), .init("oneWay", isOneWay ? true : nil)]
+            [.init("from", node(from)), .init("to", node(to)), .init("one-way", isOneWay ? true : nil)]
         case .ring: [.init("node", "ring")]
         case .clients(let target): [.init("clients", node(target))]
         }

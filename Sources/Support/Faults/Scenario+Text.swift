@@ -10,7 +10,7 @@ extension Scenario {
             Node(line: [
                 .init("nodes", $0.nodes), .init("sites", $0.sites), .init("shards", $0.shards),
                 .init("replicas", $0.replicas), .init("latency", $0.latency.map { "\($0)ms" }),
-                .init("cpus", $0.cpus), .init("nodesPerMachine", $0.nodesPerMachine), .init("program", $0.program),
+                .init("cpus", $0.cpus), .init("nodes-per-machine", $0.nodesPerMachine), .init("program", $0.program),
             ])
         }
         let readers = subscribers.map { Node(line: [.init($0.areReading ? "bureaus" : "unread", $0.count)]) }
@@ -38,7 +38,7 @@ extension Scenario {
             .init("windows", windows.map { "\($0)s" } ?? "never"), .init("gateways", served),
             .init("traps", forProgram), .init("faults", Node(faults)),
             .init("expect", expected.allSatisfy { $0.value == nil } ? nil : Node(line: expected)),
-            .init("mayStop", mayStop ? true : nil),
+            .init("may-stop", mayStop ? true : nil),
         ]
         let file = try? Yams.serialize(node: Node(fields, style: .block), width: -1, allowUnicode: true)
         guard let file else { preconditionFailure("texts, lists and blocks are always YAML") }
@@ -57,11 +57,11 @@ extension Scenario.Load {
         return Node(line: [
             .init("rate", rateText), .init("overload", changed(\.isOverload)), .init("capacity", capacity),
             .init("from", from), .init("until", until?.timeText), .init("mix", mix),
-            .init("warmUp", changed(\.warmUp)?.timeText), .init("steady", steady.timeText),
+            .init("warm-up", changed(\.warmUp)?.timeText), .init("steady", steady.timeText),
             .init("for", seconds?.timeText), .init("payments", payments), .init("credits", changed(\.credits)),
             .init("authorise", changed(\.authorise)), .init("batch", changed(\.batch)),
-            .init("connections", connections), .init("inFlight", inFlight), .init("perConnection", perConnection),
-            .init("perShard", perShard), .init("seed", changed(\.seed)), .init("stored", stored),
+            .init("connections", connections), .init("in-flight", inFlight), .init("per-connection", perConnection),
+            .init("per-shard", perShard), .init("seed", changed(\.seed)), .init("stored", stored),
         ])
     }
 }

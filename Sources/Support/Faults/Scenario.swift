@@ -248,7 +248,7 @@ extension Scenario.Cluster {
     /// The names of the data centres, in the order of their numbers.
     var dataCentres: [String] { grid.places(nodes: grid.count).map(\.dataCentre) }
 
-    /// The nodes of `site:NAME`, where NAME is a city, a data centre or the number of a data centre. Empty = there is
+    /// The nodes of `city:NAME`, where NAME is a city, a data centre or the number of a data centre. Empty = there is
     /// no such site.
     ///
     /// - Parameter added: the cities of the nodes that were added since. Only their city names them.

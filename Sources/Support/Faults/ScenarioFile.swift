@@ -21,7 +21,7 @@ package enum ScenarioFile {
         let top = try YAMLValue.top(
             text, file: file, "the scenario", required: ["name"],
             optional: [
-                "cluster", "load", "banks", "subscribers", "windows", "gateways", "faults", "expect", "mayStop", "seed",
+                "cluster", "load", "banks", "subscribers", "windows", "gateways", "faults", "expect", "may-stop", "seed",
                 "traps",
             ],
             example: example)
@@ -54,7 +54,7 @@ package enum ScenarioFile {
                 seconds: try block.required("for").seconds("for"), crashes: try block["crash"]?.flag("crash") ?? false)
         }
         if let value = top["expect"] { try readExpectations(value, into: &scenario) }
-        if let value = top["mayStop"] { scenario.mayStop = try value.flag("mayStop") }
+        if let value = top["may-stop"] { scenario.mayStop = try value.flag("may-stop") }
         if let faults = top["faults"] {
             scenario.steps = try StepReader.read(faults, of: scenario)
         } else if load.seconds == nil, load.payments == nil, scenario.traps == nil {
@@ -83,10 +83,10 @@ package enum ScenarioFile {
     private static func cluster(_ value: YAMLValue) throws(ConfigurationError) -> Scenario.Cluster {
         let block = try value.block(
             "'cluster'",
-            keys: ["nodes", "sites", "shards", "replicas", "latency", "cpus", "nodesPerMachine", "program"])
+            keys: ["nodes", "sites", "shards", "replicas", "latency", "cpus", "nodes-per-machine", "program"])
         var cluster = Scenario.Cluster()
         cluster.program = try block["program"]?.text("program")
-        cluster.nodesPerMachine = try block["nodesPerMachine"]?.number("nodesPerMachine", in: 1...Limits.maximumNodes)
+        cluster.nodesPerMachine = try block["nodes-per-machine"]?.number("nodes-per-machine", in: 1...Limits.maximumNodes)
         if let sites = block["sites"] {
             let text = try sites.text("sites")
             guard let grid = SiteGrid(text) else { throw sites.error("sites is '\(text)'", SiteGrid.form) }
@@ -137,8 +137,8 @@ package enum ScenarioFile {
     private static func load(_ value: YAMLValue, _ defaults: Scenario.Load) throws(ConfigurationError) -> Scenario.Load
     {
         let keys = [
-            "rate", "overload", "capacity", "from", "until", "mix", "credits", "authorise", "warmUp", "steady", "for",
-            "payments", "batch", "connections", "inFlight", "perConnection", "perShard", "seed", "stored",
+            "rate", "overload", "capacity", "from", "until", "mix", "credits", "authorise", "warm-up", "steady", "for",
+            "payments", "batch", "connections", "in-flight", "per-connection", "per-shard", "seed", "stored",
         ]
         let block = try value.block("'load'", keys: keys)
         func count(_ key: String, upTo most: Int = 1_000_000) throws(ConfigurationError) -> Int? {
@@ -160,7 +160,7 @@ package enum ScenarioFile {
         load.mix = try block["mix"]?.choice("mix", of: ["transfers", "clearing"]) ?? load.mix
         load.credits = try block["credits"]?.choice("credits", of: ["mix", "inside", "across"]) ?? load.credits
         load.authorise = try block["authorise"]?.choice("authorise", of: ["mix", "always", "never"]) ?? load.authorise
-        load.warmUp = try block["warmUp"]?.seconds("warmUp", mayBeZero: true) ?? load.warmUp
+        load.warmUp = try block["warm-up"]?.seconds("warm-up", mayBeZero: true) ?? load.warmUp
         load.steady = try block["steady"]?.seconds("steady") ?? load.steady
         load.seconds = try block["for"]?.seconds("for")
         if let until = block["until"], case let seconds = try until.seconds("until") {
@@ -173,9 +173,9 @@ package enum ScenarioFile {
         load.stored = try count("stored", upTo: 10_000_000_000)
         load.batch = try count("batch", upTo: Limits.maximumRecords) ?? load.batch
         load.connections = try count("connections")
-        load.inFlight = try count("inFlight")
-        load.perConnection = try count("perConnection")
-        load.perShard = try count("perShard")
+        load.inFlight = try count("in-flight")
+        load.perConnection = try count("per-connection")
+        load.perShard = try count("per-shard")
         load.seed = try block["seed"]?.number("seed", in: 0...UInt64.max) ?? load.seed
         return load
     }

@@ -21,7 +21,7 @@ package enum Target: Codable, Hashable, Sendable, CustomStringConvertible {
 
     /// The syntax of a target, as error messages explain it.
     package static let forms =
-        "node numbers (3 or 3,4), all, random, site:NAME, site:NUMBER, machine:NAME, follower:SHARD, leader:SHARD, "
+        "node numbers (3 or 3,4), all, random, city:NAME, city:NUMBER, machine:NAME, follower:SHARD, leader:SHARD, "
         + "leader:directory or leader:busiest"
 
     /// Reads one of the `forms`. Returns `nil` for any other text.

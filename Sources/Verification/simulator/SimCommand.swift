@@ -74,13 +74,13 @@ struct SimCommand: ParsableCommand {
             throw ValidationError("--verbose, --shrink and --without are for one world: say --seed S")
         }
         guard scenario == nil || !standard && duration == nil else {
-            throw ValidationError("--scenario: the file decides on the world. Leave out --standard and --duration")
+            throw ValidationError("--scenario: the file decides on the world. Leave out --standard and --for")
         }
         guard [profile != nil, script != nil, scenario != nil, standard].count(where: { $0 }) <= 1 else {
             throw ValidationError("give only one of --profile, --script, --scenario and --standard")
         }
         guard (1...64).contains(workers) else { throw ValidationError("--workers: 1 to 64") }
-        guard (1...86_400).contains(seconds ?? 1) else { throw ValidationError("--duration: give 1s to 24h") }
+        guard (1...86_400).contains(seconds ?? 1) else { throw ValidationError("--for: give 1s to 24h") }
     }
 
     private var isSweep: Bool { count != nil || forever }

@@ -38,7 +38,7 @@ struct SimWorlds {
         if let script = command.script { words.append("--script \(script)") }
         words.append("--seed \(seed)")
         if command.standard { words.append("--standard") }
-        if let seconds = command.seconds { words.append("--duration \(seconds)s") }
+        if let seconds = command.seconds { words.append("--for \(seconds)s") }
         if !omitted.isEmpty { words.append("--without \(omitted.map { "\($0)" }.joined(separator: ","))") }
         return words.joined(separator: " ")
     }

@@ -179,7 +179,7 @@ struct AdviceTests {
         let carried = record.forecast { ($0.peak, $0.survive) = (15_000, .nothing) }.summary
         #expect(carried.verdict == .valid && carried.command == nil && carried.selfCheck?.runs.count == 3)
         #expect(record.forecast { $0.peak = 30_000 }.verdict == .failed)
-        #expect(record.forecast { $0.peak = 90_000 }.summary.command?.hasPrefix("suanpan cluster add-node") == true)
+        #expect(record.forecast { $0.peak = 90_000 }.summary.command?.hasPrefix("suanpan admin add-node") == true)
     }
 
     @Test func theAdviceIsShortAndInventsNoPrice() async throws {

@@ -19,10 +19,10 @@ struct BuiltInScenarioTests {
             name: own
             traps: {for: 9s, crash: true}
             faults:
-              - {at: 0s, loseResponse: 2, for: 8s}
-              - {at: 0s, delayResponse: {count: 1, delay: 31s}, for: 8s}
-              - {at: 0s, refuseRequest: {count: 3, status: 429}, for: 8s}
-              - {at: 0s, repeatEvents: all, for: 8s}
+              - {at: 0s, lose-response: 2, for: 8s}
+              - {at: 0s, delay-response: {count: 1, delay: 31s}, for: 8s}
+              - {at: 0s, refuse-request: {count: 3, status: 429}, for: 8s}
+              - {at: 0s, repeat-events: all, for: 8s}
             """
         let scenario = try ScenarioFile.read(text, file: "own.yaml")
         #expect(scenario.traps?.seconds == 9 && scenario.traps?.crashes == true)

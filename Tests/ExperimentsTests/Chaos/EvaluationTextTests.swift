@@ -43,7 +43,7 @@ struct EvaluationTextTests {
                 safety        valid
                 service       valid
                 report        RUN/report.html
-                evaluate      suanpan chaos check RUN
+                evaluate      suanpan chaos report RUN
 
                 """)
     }

@@ -89,7 +89,7 @@
         install --directory --owner suanpan --group suanpan /var/lib/suanpan/export
         && runuser --user suanpan -- suanpan cluster connect --dir /var/lib/suanpan/export
         --certificates /etc/suanpan/regulator/certificates
-        {% for node in topology.nodes %} --seed {{ node.address | quote }}:{{ node.port }}{% endfor %}
+        {% for node in topology.nodes %} --address {{ node.address | quote }}:{{ node.port }}{% endfor %}
       when: "'suanpan-export' in units"
 
     - name: Start the services with these files

@@ -76,7 +76,7 @@ is_complete() {
 grow() {
     local node members new
     note nodes "$NODES" growing true
-    suanpan cluster rebalance --dry-run >/dev/null
+    suanpan admin rebalance --dry-run >/dev/null
     members=$(jq '.nodes[].id' "$SUANPAN_DIR/cluster.json")
     new=$(seq "$NODES" | grep -vxF "$members" || true)
     for_node() {
@@ -94,7 +94,7 @@ grow() {
         for_node "$node" add-node >/dev/null
         echo "node $node has joined"
     done
-    suanpan cluster rebalance
+    suanpan admin rebalance
     read_record
     note growing ""
 }
@@ -106,8 +106,8 @@ monitor() {
     jq '{metadata: {annotations: {"suanpan/cluster": .cluster}}}' "$SUANPAN_DIR/cluster.json" \
         | api PATCH "$core/services/$RELEASE" merge-patch+json >/dev/null
     owner=$(api GET "$core/configmaps/$RELEASE-scripts" | jq -c '{apiVersion, kind} + (.metadata | {name, uid})')
-    suanpan cluster generate alerts --output /tmp 2>/dev/null
-    suanpan cluster generate grafana --output /tmp 2>/dev/null
+    suanpan cluster generate alerts --out /tmp 2>/dev/null
+    suanpan cluster generate grafana --out /tmp 2>/dev/null
     if jq -e .alerts <<<"$MONITORING" >/dev/null; then
         apply "$rules" <<END
 apiVersion: monitoring.coreos.com/v1

@@ -106,7 +106,7 @@ restore() {
 name_gateways() {
     ! grep -qxF "hosts: $GATEWAY_HOSTS" "$SUANPAN_DIR/gateway.yaml" || return 0
     sed -i "s/^hosts: .*/hosts: $GATEWAY_HOSTS/" "$SUANPAN_DIR/gateway.yaml"
-    suanpan cluster certificates renew gateway-server >/dev/null 2>/tmp/renewal || { cat /tmp/renewal >&2; exit 1; }
+    suanpan admin certificates renew gateway-server >/dev/null 2>/tmp/renewal || { cat /tmp/renewal >&2; exit 1; }
 }
 
 # Prints a line for each node: its pod's name and id, whether the pod is ready, and whether it is outdated.

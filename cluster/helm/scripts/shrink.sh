@@ -14,13 +14,13 @@ last=$((${begun:-$NODES} < NODES ? ${begun:-$NODES} : NODES))
 
 restore
 # This brings the workspace up to date. A node of a failed upgrade may never have joined.
-suanpan cluster rebalance --dry-run >/dev/null
+suanpan admin rebalance --dry-run >/dev/null
 leaving=$(jq -r --argjson last "$last" '[.nodes[].id | select(. > $last)] | join(",")' "$SUANPAN_DIR/cluster.json")
-[ -z "$leaving" ] || suanpan cluster decommission "$leaving" --dry-run >/dev/null || fail "no node was removed"
+[ -z "$leaving" ] || suanpan admin decommission "$leaving" --dry-run >/dev/null || fail "no node was removed"
 note shrinking "$last"
-[ -z "$leaving" ] || suanpan cluster decommission "$leaving"
+[ -z "$leaving" ] || suanpan admin decommission "$leaving"
 # The Job of an earlier upgrade may have added a node meanwhile. Then this one ends, and its next try removes that too.
-suanpan cluster rebalance --dry-run >/dev/null
+suanpan admin rebalance --dry-run >/dev/null
 jq -e --argjson last "$last" 'all(.nodes[]; .id <= $last)' "$SUANPAN_DIR/cluster.json" >/dev/null \
     || { echo "a node has joined meanwhile, so no volume was deleted. If this Job fails, upgrade again" >&2; exit 1; }
 

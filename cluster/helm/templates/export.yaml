@@ -30,7 +30,7 @@ spec:
             - |
               suanpan cluster connect --certificates /etc/suanpan
               {{- range until (int .Values.nodes) }} \
-                --seed {{ $.Release.Name }}-node-{{ add1 . }}-0.{{ $.Release.Name }}.{{ $.Release.Namespace }}.svc:7401
+                --address {{ $.Release.Name }}-node-{{ add1 . }}-0.{{ $.Release.Name }}.{{ $.Release.Namespace }}.svc:7401
               {{- end }}
               exec suanpan oversight export --admin 0.0.0.0:7421
           env: [{name: SUANPAN_DIR, value: /var/lib/suanpan/workspace}]

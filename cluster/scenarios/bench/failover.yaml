@@ -2,7 +2,7 @@
 version: 1
 name: failover
 cluster: {nodes: 3, shards: 6}
-load: {rate: 80000, connections: 16, warmUp: 5s}
+load: {rate: 80000, connections: 16, warm-up: 5s}
 faults:
   - {at: 5s, kill: leader:busiest, for: 500ms}
   - {at: 8s, kill: leader:busiest, for: 500ms}

@@ -2,7 +2,7 @@
 version: 1
 name: growth
 cluster: {nodes: 3, shards: 12}
-load: {mix: transfers, stored: 5000000, rate: 20000, warmUp: 10s, steady: 20s}
+load: {mix: transfers, stored: 5000000, rate: 20000, warm-up: 10s, steady: 20s}
 subscribers: {bureaus: 2}
 faults:
   - {at: 20s, add-node: [Beijing, Shanghai, Shenzhen]}

@@ -2,4 +2,4 @@
 version: 1
 name: long
 cluster: {nodes: 3, shards: 6}
-load: {rate: max, connections: 16, batch: 8000, perShard: 4, payments: 50000000}
+load: {rate: max, connections: 16, batch: 8000, per-shard: 4, payments: 50000000}

@@ -2,4 +2,4 @@
 version: 1
 name: single-max
 cluster: {nodes: 3, shards: 6}
-load: {rate: max, connections: 16, warmUp: 5s, for: 20s}
+load: {rate: max, connections: 16, warm-up: 5s, for: 20s}

@@ -27,7 +27,7 @@ struct BenchCommand: AsyncParsableCommand {
             3 a case is inconclusive (this machine did not carry its load), 130 interrupted.
 
             Example:
-              suanpan bench --case lone --duration 2s
+              suanpan bench --case lone --for 2s
             """)
     @Option(help: "Where the clusters are made; on a disk.", completion: .directory)
     var dir = ".build/bench"
@@ -69,7 +69,7 @@ struct BenchCommand: AsyncParsableCommand {
             throw Failure.usage("--shards \(count): give 1 to \(Limits.maximumShards)")
         }
         if storage.isEmpty, nodeProgram != nil {
-            throw Failure.usage("--node-program goes with --case billion or --case old-payments")
+            throw Failure.usage("--program goes with --case billion or --case old-payments")
         }
         if storage.isEmpty, payments != nil, scenarios.allSatisfy({ $0.load.stored == nil }) {
             throw Failure.usage("--payments goes with --case growth, --case billion or --case old-payments")

@@ -17,7 +17,7 @@ struct ChaosCommand: ParsableCommand {
             docs/operating/chaos.md explains faults, scenarios and reports.
 
             Example:
-              suanpan chaos run --seed 19 --duration 10s --rate 2000 --out run-19
+              suanpan chaos run --seed 19 --for 10s --rate 2000 --out run-19
             """,
         subcommands: [ChaosRunCommand.self, ChaosList.self, ChaosPreview.self, ChaosCheck.self, ChaosReport.self])
 }
@@ -113,7 +113,7 @@ struct ChaosPreview: ParsableCommand {
             Save the output to a file, and pass the file to 'suanpan chaos run'.
 
             Example:
-              suanpan chaos preview --seed 7 --duration 30s
+              suanpan chaos run --dry-run --seed 7 --for 30s
             """)
     @OptionGroup var draw: DrawOptions
 
@@ -129,8 +129,8 @@ struct ChaosCheck: ParsableCommand {
             Exit codes: 0 valid, 1 failed, 2 unknown, 3 inconclusive.
 
             Examples:
-              suanpan chaos run --seed 19 --duration 10s --rate 2000 --out run-19
-              suanpan chaos check run-19 --junit chaos.xml
+              suanpan chaos run --seed 19 --for 10s --rate 2000 --out run-19
+              suanpan chaos report run-19 --junit chaos.xml
             """)
     @Argument(help: "The directory of the run, which 'suanpan chaos run' has made.", completion: .directory)
     var directory: String

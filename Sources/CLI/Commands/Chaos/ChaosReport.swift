@@ -11,8 +11,8 @@ struct ChaosReport: ParsableCommand {
             them. These may also be results of 'suanpan bench --json'.
 
             Examples:
-              suanpan chaos run --seed 19 --duration 10s --rate 2000 --out run-19
-              suanpan chaos report run-19 --output report.html
+              suanpan chaos run --seed 19 --for 10s --rate 2000 --out run-19
+              suanpan chaos report run-19 --out report.html
             """)
     @Argument(help: "One run, or two: first the old one, then the new one.", completion: .file())
     var runs: [String]

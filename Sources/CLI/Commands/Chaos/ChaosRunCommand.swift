@@ -34,7 +34,7 @@ struct ChaosRunCommand: AsyncParsableCommand {
             wrote no journal), 130 interrupted.
 
             Example:
-              suanpan chaos run --seed 19 --duration 10s --rate 2000 --out run-19
+              suanpan chaos run --seed 19 --for 10s --rate 2000 --out run-19
             """)
     @OptionGroup var location: WorkspaceOptions
     @Argument(help: "The name of a built-in scenario, or a YAML file.", completion: .file(extensions: ["yaml"]))
@@ -133,7 +133,7 @@ struct ChaosRunCommand: AsyncParsableCommand {
             return try await selected(draw.scenario(seed: seed, for: location.workspace))
         }
         if draw.isForDrawing {
-            throw Failure.usage("\(file) defines the faults: leave out --seed, --profile and --duration")
+            throw Failure.usage("\(file) defines the faults: leave out --seed, --profile and --for")
         }
         var scenario: Scenario
         if let builtIn = Scenario.builtIn.first(where: { $0.name == file }) {

@@ -15,7 +15,7 @@ struct ClusterCertificates: ParsableCommand {
             Nodes on other machines need the new files first: docs/operating/runbook.md, "Certificates", says which.
 
             Example:
-              suanpan cluster certificates
+              suanpan admin certificates
             """,
         subcommands: [CertificatesList.self, CertificatesRenew.self, CertificatesRevoke.self, NewAuthority.self],
         defaultSubcommand: CertificatesList.self)
@@ -29,7 +29,7 @@ struct CertificatesList: ParsableCommand {
             its certificate authority was replaced.
 
             Example:
-              suanpan cluster certificates list
+              suanpan admin certificates list
             """)
 
     @OptionGroup var options: CertificateOptions
@@ -42,7 +42,7 @@ struct CertificatesRenew: AsyncParsableCommand {
         commandName: "renew", abstract: "Issue new certificates with new keys (default: all that are accepted).",
         discussion: """
             Example:
-              suanpan cluster certificates renew node-3
+              suanpan admin certificates renew node-3
             """)
 
     @Argument(help: "Files without '.pem', as in node-3 or participant-7.", completion: .certificates)
@@ -57,8 +57,8 @@ struct CertificatesRevoke: AsyncParsableCommand {
         commandName: "revoke", abstract: "Let the nodes refuse certificates. Their holders need new ones.",
         discussion: """
             Examples:
-              suanpan cluster certificates revoke participant-7
-              suanpan cluster certificates renew participant-7
+              suanpan admin certificates revoke participant-7
+              suanpan admin certificates renew participant-7
             """)
 
     @Argument(help: "Files without '.pem', as in node-3 or participant-7.", completion: .certificates)
@@ -76,7 +76,7 @@ struct NewAuthority: AsyncParsableCommand {
         commandName: "new-authority", abstract: "Rotate the certificate authority, and so all certificates.",
         discussion: """
             Example:
-              suanpan cluster certificates new-authority
+              suanpan admin certificates new-authority
             """)
 
     @OptionGroup var options: CertificateOptions

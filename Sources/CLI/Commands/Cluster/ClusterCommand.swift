@@ -67,7 +67,7 @@ struct TargetOptions: ParsableArguments {
     @OptionGroup var location: WorkspaceOptions
     @Argument(
         help: """
-            Node ids (3 or 3,4), 'all', 'site:NAME' (city, data centre or its number), 'machine:NAME', \
+            Node ids (3 or 3,4), 'all', 'city:NAME' (city, data centre or its number), 'machine:NAME', \
             'leader:SHARD', 'leader:busiest', 'follower:SHARD', or 'random'.
             """,
         completion: .targets)
@@ -99,7 +99,7 @@ struct ClusterKill: AsyncParsableCommand {
             crashes a gateway.
 
             Example:
-              suanpan cluster kill leader:1 --for 2s
+              suanpan fault kill leader:1 --for 2s
             """)
     @OptionGroup var options: TargetOptions
     @OptionGroup var duration: FaultOptions
@@ -124,7 +124,7 @@ struct ClusterPause: AsyncParsableCommand {
             The target 'gateway:1' pauses a gateway.
 
             Example:
-              suanpan cluster pause 3 --for 2s
+              suanpan fault pause 3 --for 2s
             """)
     @OptionGroup var options: TargetOptions
     @OptionGroup var duration: FaultOptions
@@ -140,8 +140,8 @@ struct ClusterUnpause: AsyncParsableCommand {
         commandName: "unpause", abstract: "Unpause nodes (SIGCONT).",
         discussion: """
             Examples:
-              suanpan cluster pause 3
-              suanpan cluster unpause 3
+              suanpan fault pause 3
+              suanpan fault heal
             """)
     @OptionGroup var options: TargetOptions
     @OptionGroup var output: OutputOptions
@@ -153,7 +153,7 @@ struct ClusterUnpause: AsyncParsableCommand {
             let name = Child.gateway(number).name
             let pauses = try await supervisor.faults().filter { $0.kind == .pauseGateway && $0.holds == [name] }
             guard !pauses.isEmpty else {
-                throw Failure(.noSuchTarget, "gateway \(number) is not paused: see 'suanpan cluster faults'")
+                throw Failure(.noSuchTarget, "gateway \(number) is not paused: see 'suanpan fault list'")
             }
             for pause in pauses { try await supervisor.end(pause) }
             return Terminal.say("unpaused: gateway \(number)")

@@ -14,7 +14,7 @@ struct ClusterConnect: AsyncParsableCommand {
             'chaos' need those of participants too: see docs/operating/deployment.md.
 
             Example:
-              suanpan cluster connect --seed 10.0.1.1:7401 --certificates keys --dir far
+              suanpan cluster connect --address 10.0.1.1:7401 --certificates keys --dir far
             """)
 
     @OptionGroup var location: WorkspaceOptions

@@ -43,7 +43,7 @@ struct ClusterValidate: ParsableCommand {
         commandName: "validate", abstract: "Validate and print the topology of a new cluster, and create nothing.",
         discussion: """
             Example:
-              suanpan cluster validate --topology cluster/local-3.yaml
+              suanpan cluster create --dry-run --topology cluster/local-3.yaml
             """)
 
     @OptionGroup var cluster: NewClusterOptions
@@ -103,7 +103,7 @@ struct NewClusterOptions: ParsableArguments {
     /// The given flags that an existing cluster cannot change, with their values. That of a file is its text.
     private var fixedFlags: [String: String] {
         let values: [String: (any CustomStringConvertible)?] = [
-            "--nodes": nodes, "--shards": shards, "--replicas": replicas, "--sites": sites,
+            "--nodes": nodes, "--shards": shards, "--replicas": replicas, "--cities": sites,
             "--participants": participants, "--gateways": gateways, "--retained-days": retainedDays,
             "--topology": topology.map { FileStore.read($0) ?? "" }, "--log-level": logLevel?.rawValue,
             "--log-format": logFormat?.rawValue, "--no-authorisation": noAuthorisation ? true : nil,

@@ -21,7 +21,7 @@ struct ClusterLoseResponse: AsyncParsableCommand {
             The payment is made, and then its sender's connection closes. Rejections and errors are never lost.
 
             Example:
-              suanpan cluster lose-response --count 2 --for 1s
+              suanpan fault lose-response --count 2 --for 1s
             """)
     @OptionGroup var options: GatewayFaultOptions
 
@@ -35,7 +35,7 @@ struct ClusterDelayResponse: AsyncParsableCommand {
             The payment is made at once. Rejections and errors are never late.
 
             Example:
-              suanpan cluster delay-response --delay 10s --for 1s
+              suanpan fault delay-response --delay 10s --for 1s
             """)
     @Option(in: DurationOption.delays, help: "How long the response waits, as in 10s.")
     var delay = DurationOption(seconds: 35)
@@ -49,7 +49,7 @@ struct ClusterRepeatEvents: AsyncParsableCommand {
         commandName: "repeat-events", abstract: "Let the gateway deliver its next events twice.",
         discussion: """
             Example:
-              suanpan cluster repeat-events --for 1s
+              suanpan fault repeat-events --for 1s
             """)
     @OptionGroup var options: GatewayFaultOptions
 
@@ -61,11 +61,11 @@ struct ClusterRefuseRequest: AsyncParsableCommand {
         commandName: "refuse-request", abstract: "Let the gateway respond to the next request with 429 or 503.",
         discussion: """
             It hits payments, their look-ups and cancellations, polls, and answers to authorisation requests. The \
-            request has no effect. To refuse the retry of a payment that was made, run 'suanpan cluster \
+            request has no effect. To refuse the retry of a payment that was made, run 'suanpan fault \
             lose-response' first.
 
             Example:
-              suanpan cluster refuse-request --status 429 --for 1s
+              suanpan fault refuse-request --status 429 --for 1s
             """)
     @Option(help: "The HTTP status: 429 or 503.") var status = 503
     @OptionGroup var options: GatewayFaultOptions

@@ -15,7 +15,7 @@ struct ClusterAddNode: AsyncParsableCommand {
             node's files. When the node runs, give its --address. Ctrl-C ends only the command: the moves go on.
 
             Example:
-              suanpan cluster add-node --city Beijing --no-rebalance
+              suanpan admin add-node --city Beijing --no-rebalance
             """)
     @OptionGroup var options: GrowthOptions
     @OptionGroup var new: NewNodeOptions
@@ -30,7 +30,7 @@ struct ClusterPrepareNode: AsyncParsableCommand {
             It takes the options of 'add-node', and prints that command. The cluster stays as it is.
 
             Example:
-              suanpan cluster prepare-node --id 30 --address 127.0.0.1:7599
+              suanpan admin add-node --prepare --id 30 --address 127.0.0.1:7599
             """)
 
     @OptionGroup var location: WorkspaceOptions
@@ -93,7 +93,7 @@ struct ClusterReaddress: AsyncParsableCommand {
             if no node finds another one, and is harmless to repeat. See docs/operating/deployment.md.
 
             Example:
-              suanpan cluster readdress 1=10.0.2.1 2=10.0.2.2 || echo "not for local ones"
+              suanpan admin readdress 1=10.0.2.1 2=10.0.2.2 || echo "not for local ones"
             """)
 
     @OptionGroup var location: WorkspaceOptions
@@ -128,8 +128,8 @@ struct ClusterDecommission: AsyncParsableCommand {
             cities. It leaves the data directories. Ctrl-C ends only the command: repeat it to watch again.
 
             Examples:
-              suanpan cluster add-node --id 20 --no-rebalance
-              suanpan cluster decommission 20
+              suanpan admin add-node --id 20 --no-rebalance
+              suanpan admin decommission 20
             """)
     @OptionGroup var options: GrowthOptions
     @OptionGroup var nodes: NodeList
@@ -143,7 +143,7 @@ struct CancelDecommission: AsyncParsableCommand {
         abstract: "Keep leaving nodes. Replicas that have moved stay where they are.",
         discussion: """
             Example:
-              suanpan cluster cancel-decommission 3 || echo "it was not leaving"
+              suanpan admin decommission --cancel 3 || echo "it was not leaving"
             """)
 
     @OptionGroup var options: GrowthOptions
@@ -171,7 +171,7 @@ struct ClusterRebalance: AsyncParsableCommand {
             Ctrl-C ends only the command: repeat it to watch again.
 
             Example:
-              suanpan cluster rebalance --dry-run
+              suanpan admin rebalance --dry-run
             """)
 
     @OptionGroup var options: GrowthOptions
@@ -184,7 +184,7 @@ struct CancelRebalance: AsyncParsableCommand {
         commandName: "cancel-rebalance", abstract: "Begin no more moves. Those under way are finished.",
         discussion: """
             Example:
-              suanpan cluster cancel-rebalance
+              suanpan admin rebalance --cancel
             """)
 
     @OptionGroup var options: GrowthOptions
@@ -197,7 +197,7 @@ struct ClusterDeadAfter: AsyncParsableCommand {
         commandName: "dead-after", abstract: "Set how long a node may be silent before it is replaced.",
         discussion: """
             Example:
-              suanpan cluster dead-after 30m
+              suanpan admin dead-after 30m
             """)
 
     @OptionGroup var options: GrowthOptions

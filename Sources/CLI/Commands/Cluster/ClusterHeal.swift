@@ -10,7 +10,7 @@ struct ClusterFaults: AsyncParsableCommand {
         commandName: "faults", abstract: "List the injected faults.",
         discussion: """
             Example:
-              suanpan cluster faults
+              suanpan fault list
             """)
     @OptionGroup var location: WorkspaceOptions
     @OptionGroup var output: OutputOptions
@@ -63,11 +63,11 @@ struct ClusterHeal: AsyncParsableCommand {
             paused by hand. 'cluster status --wait 60s' waits until they have caught up.
 
             Examples:
-              suanpan cluster power-off 3
-              suanpan cluster heal
+              suanpan fault power-off 3
+              suanpan fault heal
             """)
     @OptionGroup var location: WorkspaceOptions
-    @Argument(help: "Numbers from 'cluster faults' (default: all).") var numbers: [Int] = []
+    @Argument(help: "Numbers from 'fault list' (default: all).") var numbers: [Int] = []
     @OptionGroup var output: OutputOptions
 
     func run() async throws {

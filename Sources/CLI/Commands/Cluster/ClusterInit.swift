@@ -42,7 +42,7 @@ struct ClusterInit: AsyncParsableCommand {
             throw Failure(
                 .alreadyFounded,
                 "the cluster exists, and is never founded again. Nothing was changed. A node on an empty disk joins "
-                    + "by itself. If all disks are lost, 'cluster restore' goes on from a backup, and "
+                    + "by itself. If all disks are lost, 'admin restore' goes on from a backup, and "
                     + "'suanpan cluster create' makes a new cluster with another id")
         }
         let cluster = try workspace.state().cluster
@@ -58,7 +58,7 @@ struct ClusterRestore: AsyncParsableCommand {
             Without --accept-loss it only shows where that is. See docs/operating/disasters.md.
 
             Example:
-              suanpan cluster restore saved || echo "nothing was changed"
+              suanpan admin restore saved || echo "nothing was changed"
             """)
 
     @OptionGroup var location: WorkspaceOptions

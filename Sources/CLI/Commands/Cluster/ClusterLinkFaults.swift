@@ -29,7 +29,7 @@ struct ClusterPartition: AsyncParsableCommand {
             partition ends, but nodes close a connection that is silent for a second.
 
             Example:
-              suanpan cluster partition 1 --to 2 --for 2s
+              suanpan fault partition 1 --to 2 --for 2s
             """)
     @OptionGroup var links: LinkOptions
     @Flag(help: "Partition from the clients instead of the other nodes.") var clients = false
@@ -58,7 +58,7 @@ struct ClusterSlow: AsyncParsableCommand {
             A connection closes if more than 64 MiB are queued on it, or if it is silent for a second.
 
             Example:
-              suanpan cluster slow 1 --to 2 --delay 30ms --for 2s
+              suanpan fault slow 1 --to 2 --delay 30ms --for 2s
             """)
     @OptionGroup var links: LinkOptions
     @Option(in: DurationOption.delays, help: "The added one-way latency, as in 30ms.") var delay: DurationOption?

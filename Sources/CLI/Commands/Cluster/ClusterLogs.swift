@@ -21,7 +21,7 @@ struct ClusterLogs: AsyncParsableCommand {
 
     @OptionGroup var location: WorkspaceOptions
     @Argument(
-        help: "The nodes, as in 'suanpan cluster kill': 3, site:Beijing or leader:1. Or gateway:1, or gateways.",
+        help: "The nodes, as in 'suanpan fault kill': 3, city:Beijing or leader:1. Or gateway:1, or gateways.",
         completion: .targets)
     var target = "all"
     @Flag(help: "Print new lines until Ctrl-C, across restarts.") var follow = false

@@ -16,7 +16,7 @@ struct ClusterLostPayments: AsyncParsableCommand {
             Exit codes: 0 the lists are complete, 2 something could not be read.
 
             Example:
-              suanpan cluster lost-payments old-disk --output lost || echo "not complete"
+              suanpan admin lost-payments old-disk --out lost || echo "not complete"
             """)
     @Argument(help: "Data directories that a recovery has given up, or backups.", completion: .directory)
     var abandoned: [String]
@@ -41,7 +41,7 @@ struct ClusterLostPayments: AsyncParsableCommand {
 
     func run() async throws {
         guard FileStore.names(folder)?.isEmpty ?? true else {
-            throw Failure.usage("--output \(folder) is not empty: name a new folder")
+            throw Failure.usage("--out \(folder) is not empty: name a new folder")
         }
         let workspace = location.workspace
         let topology = try workspace.topology()

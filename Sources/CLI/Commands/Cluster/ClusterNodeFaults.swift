@@ -9,7 +9,7 @@ struct ClusterPowerOff: AsyncParsableCommand {
             No connection is closed, so the others detect it later than a crash. The nodes restart when the fault ends.
 
             Example:
-              suanpan cluster power-off 3 --for 2s
+              suanpan fault power-off 3 --for 2s
             """)
     @OptionGroup var options: TargetOptions
     @OptionGroup var duration: FaultOptions
@@ -24,7 +24,7 @@ struct ClusterDisk: AsyncParsableCommand {
             A node exits when a write or a sync fails. It restarts when the fault ends, or with 'cluster restart'.
 
             Example:
-              suanpan cluster disk 3 --slow 20ms --for 2s
+              suanpan fault disk 3 --slow 20ms --for 2s
             """)
     @OptionGroup var options: TargetOptions
     @Flag(help: "No write and no sync completes.") var stall = false
@@ -55,7 +55,7 @@ struct ClusterClock: AsyncParsableCommand {
             The clock of this machine stays as it is.
 
             Example:
-              suanpan cluster clock 3 --ahead 3s --for 2s
+              suanpan fault clock 3 --ahead 3s --for 2s
             """)
     @OptionGroup var options: TargetOptions
     @Option(in: DurationOption.skews, help: "How far the clocks are ahead, as in 3s.") var ahead: DurationOption?

@@ -21,7 +21,7 @@ struct ClusterRecover: AsyncParsableCommand {
             it keeps the side of the quorum.
 
             Example:
-              suanpan cluster recover
+              suanpan admin recover
             """)
     @OptionGroup var location: WorkspaceOptions
     @Flag(help: "Recover, and lose what only the lost disks had.") var acceptLoss = false
@@ -86,7 +86,7 @@ extension DisasterRecovery.Plan {
             lines.append("a recovered shard takes no new payments before it has a second copy")
         }
         if (try? await workspace.survey())?.blockers?.contains(where: { $0.reason.kind == .transfersAwaited }) == true {
-            lines.append("new payments wait for the lost withdrawals: 'suanpan cluster resume-payments'")
+            lines.append("new payments wait for the lost withdrawals: 'suanpan admin reopen'")
         }
         for node in Set(forks.filter { $0.value != nil }.map(\.key.replica.node)).sorted() {
             lines.append("stop node \(node), move its data directory to a safe place, and start it again")
@@ -94,9 +94,9 @@ extension DisasterRecovery.Plan {
         if sources.contains(where: \.shard.isDirectory) {
             lines.append("repeat the last changes of the directory: it has lost those that no shard had")
         }
-        lines.append("'suanpan cluster lost-payments' lists what an old disk or backup has more")
+        lines.append("'suanpan admin lost-payments' lists what an old disk or backup has more")
         guard down.isEmpty else {
-            return lines + ["no window can settle until 'suanpan cluster recover --backup DIR' has brought all back"]
+            return lines + ["no window can settle until 'suanpan admin recover --backup DIR' has brought all back"]
         }
         return lines + ["'suanpan settle' shows the difference at the central bank"]
     }

@@ -15,7 +15,7 @@ struct ClusterScrub: AsyncParsableCommand {
             payments down. A node repairs what it finds from the others. Ctrl-C ends only the wait.
 
             Example:
-              suanpan cluster scrub
+              suanpan admin scrub
             """)
     @OptionGroup var location: WorkspaceOptions
     @OptionGroup var output: OutputOptions

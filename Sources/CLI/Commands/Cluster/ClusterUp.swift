@@ -153,7 +153,7 @@ struct ClusterUp: AsyncParsableCommand {
         } catch {
             if Task.isCancelled { throw Abandoned() }
             guard !isNew, let running = try workspace.supervision()?.runningNodes, !running.isEmpty else { throw error }
-            // An existing cluster may only need more time, or `cluster recover` after it has lost disks.
+            // An existing cluster may only need more time, or `admin recover` after it has lost disks.
             Terminal.note("running: \(running.named). 'suanpan cluster status' shows the cluster")
             await page.start(supervisor, report: json ? Terminal.note : Terminal.out)
             return Program.report(error)
@@ -164,7 +164,7 @@ struct ClusterUp: AsyncParsableCommand {
     private func nextCommands() throws -> String {
         let dir = workspace.explicitPath == nil ? "" : workspace.dirOption
         func line(_ command: String) -> String { "  \(CommandLine.arguments[0].shellWord) \(command)\(dir)" }
-        var useful = (page.console ? [] : ["console"]) + ["cluster status", "cluster kill leader:1 --for 5s"]
+        var useful = (page.console ? [] : ["console"]) + ["cluster status", "fault kill leader:1 --for 5s"]
         if try workspace.state().foreign != nil {
             useful.append("exchange pay --merchant \(ForeignParticipants.merchant) --amount 88.00")
         }

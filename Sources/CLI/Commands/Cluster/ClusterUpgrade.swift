@@ -11,7 +11,7 @@ struct ClusterUpgrade: AsyncParsableCommand {
             that are not ready, and is harmless to repeat. See docs/operating/upgrades.md.
 
             Example:
-              suanpan cluster upgrade --dry-run
+              suanpan admin upgrade --dry-run
             """)
 
     @OptionGroup var options: GrowthOptions

@@ -9,7 +9,7 @@ import SuanpanWorkspace
 struct FaultOptions: ParsableArguments {
     @Option(
         name: .customLong("for"),
-        help: "End the fault after this duration, as in 10s, or at Ctrl-C (default: wait for 'cluster heal').")
+        help: "End the fault after this duration, as in 10s, or at Ctrl-C (default: wait for 'fault heal').")
     var duration: DurationOption?
     @OptionGroup var output: OutputOptions
 
@@ -38,7 +38,7 @@ struct FaultOptions: ParsableArguments {
             let begun = try await supervisor.inject(fault)
             return output.render(
                 FaultRow(begun),
-                text: "fault \(begun.number) is active: \(begun.text). 'suanpan cluster heal \(begun.number)' ends it")
+                text: "fault \(begun.number) is active: \(begun.text). 'suanpan fault heal \(begun.number)' ends it")
         }
         try await untilInterrupted {
             let begun = try await supervisor.inject(fault, for: duration.duration, endsWithCaller: true)

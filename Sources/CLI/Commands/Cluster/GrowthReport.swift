@@ -114,7 +114,7 @@ struct GrowthReport: Encodable {
         let time = "after \(Int(seconds ?? 0).timeText)"
         switch plan.change {
         case .add(_, let rebalance):
-            let spares = "\nno replica has moved: 'suanpan cluster rebalance' moves some"
+            let spares = "\nno replica has moved: 'suanpan admin rebalance' moves some"
             return "added: \(plan.added.map(\.id).named), \(time)" + (rebalance ? "" : spares)
         case .decommission(let ids):
             let rest = ids.map { id in
@@ -154,7 +154,7 @@ struct PreparedNode: Output {
         files = ["node-\(id)/node.yaml"] + certificates.map { "certificates/\($0)" }
         let machine = node.machine.map { " --machine \($0)" } ?? ""
         let command =
-            "suanpan cluster add-node --id \(id) --address \(address.shellWord) --city \(node.city.shellWord) "
+            "suanpan admin add-node --id \(id) --address \(address.shellWord) --city \(node.city.shellWord) "
             + "--data-centre \(node.dataCentre.shellWord)\(machine)\(flags)"
         next = command.naming(workspace: workspace.explicitPath)
     }

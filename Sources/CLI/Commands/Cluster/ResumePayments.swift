@@ -14,13 +14,13 @@ struct ResumePayments: AsyncParsableCommand {
         discussion: """
             A recovered shard takes no new payments until it has its lost deposits and withdrawals back, has a second \
             copy of its log, and has heard the directory. This command sends the deposits and withdrawals again, as \
-            'cluster recover' does. It needs the workspace that has the central bank's books.
+            'admin recover' does. It needs the workspace that has the central bank's books.
 
             After --force, one more lost disk may lose acknowledged payments, and payments may miss the last \
             suspensions and blocks. After --without-withdrawals, money that was paid out may be spent again.
 
             Example:
-              suanpan cluster resume-payments
+              suanpan admin reopen
             """)
 
     @OptionGroup var location: WorkspaceOptions

@@ -52,7 +52,7 @@ struct ConsoleCommand: AsyncParsableCommand {
         let faults = (try? workspace.supervision())?.faults ?? []
         if !faults.isEmpty {
             let texts = faults.map(\.text).joined(separator: "; ")
-            Terminal.note("faults still active: \(texts). 'suanpan cluster heal' ends them")
+            Terminal.note("faults still active: \(texts). 'suanpan fault heal' ends them")
         }
         throw ExitCode(ExitStatus.interrupted)
     }

@@ -15,7 +15,7 @@ struct DemoCommand: AsyncParsableCommand {
             audits the replicas' logs, and removes the cluster. It takes less than a minute.
 
             Example:
-              suanpan demo --rate 2000 --duration 3s
+              suanpan demo --rate 2000 --for 3s
             """)
 
     @Option(help: "The workspace of the demo's cluster.", completion: .directory) var dir = ".build/demo"

@@ -8,7 +8,7 @@ struct GenerateCommand: ParsableCommand {
             See docs/operating/deployment.md and docs/operating/monitoring.md.
 
             Example:
-              suanpan cluster generate systemd --output units
+              suanpan cluster generate systemd --out units
             """,
         subcommands: [
             GenerateAnsible.self, GenerateSystemd.self, GenerateCompose.self, GeneratePrometheus.self,

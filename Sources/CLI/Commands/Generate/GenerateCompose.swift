@@ -23,7 +23,7 @@ struct GenerateCompose: ParsableCommand {
             [
                 "nodes": nodes, "network": try network(of: nodes), "version": Suanpan.version,
                 "user": geteuid(), "group": getegid(), "workspace": workspace.root,
-                "seeds": nodes.map { "--seed \($0.address):\($0.port)" }.joined(separator: " "),
+                "seeds": nodes.map { "--address \($0.address):\($0.port)" }.joined(separator: " "),
                 // Compose takes a single $ for the start of a variable.
                 "source": workspace.root.replacing("$", with: "$$"),
             ])

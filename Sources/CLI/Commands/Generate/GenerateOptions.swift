@@ -68,7 +68,7 @@ struct GenerateOptions: ParsableArguments {
     func write(_ files: [GeneratedFile], folder: String) throws {
         let folder = output ?? folder
         if let old = files.first(where: { access("\(folder)/\($0.name)", F_OK) == 0 }) {
-            throw Failure.usage("\(folder)/\(old.name) exists already: remove it, or name another folder with --output")
+            throw Failure.usage("\(folder)/\(old.name) exists already: remove it, or name another folder with --out")
         }
         for file in files {
             let path = "\(folder)/\(file.name)"

@@ -29,7 +29,7 @@ struct LoadCommand: AsyncParsableCommand {
             130 interrupted.
 
             Example:
-              suanpan load --rate 1000 --duration 2s
+              suanpan load --rate 1000 --for 2s
             """)
     @OptionGroup var location: WorkspaceOptions
     @Option(help: "Payments per second (TPS), or steps as in 20000:30s,80000:30s (default 10000).") var rate: String?
@@ -39,7 +39,7 @@ struct LoadCommand: AsyncParsableCommand {
     var connections: Int?
     @Option(
         in: 1...1_000_000,
-        help: "With --max: the payments in flight; 1 shows the latency of a single one (default 32768).")
+        help: "With --rate max: the payments in flight; 1 shows the latency of a single one (default 32768).")
     var inFlight: Int?
     @Option(
         in: 1...1_000_000,
@@ -156,9 +156,9 @@ struct LoadCommand: AsyncParsableCommand {
     }
 
     private func plan() throws(Failure) -> LoadPlan {
-        guard !(max && rate != nil) else { throw Failure.usage("give --rate or --max, not both") }
+        guard !(max && rate != nil) else { throw Failure.usage("give --rate or --rate max, not both") }
         if inFlight != nil, !max {
-            throw Failure.usage("--in-flight goes with --max: at a rate, payments leave when due")
+            throw Failure.usage("--in-flight goes with --rate max: at a rate, payments leave when due")
         }
         let seconds = duration.seconds
         guard let plan = max ? .maximum(seconds: seconds) : LoadPlan(rate ?? "10000", seconds: seconds) else {

@@ -2,7 +2,7 @@ import ArgumentParser
 import SuanpanWorkspace
 
 extension CompletionKind {
-    /// The nodes of the cluster for `cluster kill` and similar commands. The other targets have a colon, and bash
+    /// The nodes of the cluster for `fault kill` and similar commands. The other targets have a colon, and bash
     /// completes no word with a colon.
     static var targets: CompletionKind {
         .custom { words, _, _ in ((try? cluster(words).state().nodes) ?? []).map { "\($0.id)" } + ["all", "random"] }

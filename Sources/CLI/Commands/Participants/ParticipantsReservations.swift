@@ -31,7 +31,7 @@ struct CancelReservations: AsyncParsableCommand {
             Exit codes: 0 done, 2 some outcomes are unknown: run the command again.
 
             Example:
-              suanpan participants cancel-reservations 17 --instructing 1
+              suanpan participants reservations --cancel 17 --instructing 1
             """)
 
     @OptionGroup var options: ReservationOptions

@@ -23,7 +23,7 @@ struct PlanCommand: AsyncParsableCommand {
             not measured; 130 interrupted.
 
             Example:
-              suanpan plan --budget 20s --peak 5000 --growth 40%
+              suanpan plan --for 20s --peak 5000 --growth 40%
             """)
     @OptionGroup var requirements: PlanFlags
     @Option(
@@ -51,7 +51,7 @@ struct PlanCommand: AsyncParsableCommand {
     func run() async throws {
         try OutputFile.requireWritable(report, flag: "report")
         guard from == nil || budget == nil && dir == nil && out == nil && mix == nil else {
-            throw Failure.usage("--from measures nothing: leave out --budget, --mix, --dir and --out")
+            throw Failure.usage("--from measures nothing: leave out --for, --mix, --dir and --out")
         }
         let earlier = try from.map { try Self.plan(at: $0) }
         let requirements = try requirements.read(earlier?.requirements, date: Clocks.wall().milliseconds)

@@ -17,7 +17,7 @@ struct BankCommand: AsyncParsableCommand {
             payments whose outcome is not known yet. An idle second has no line.
 
             'suanpan cluster up' starts such banks by itself, unless the cluster was made with --no-authorisation. \
-            To change their behaviour, first end them with 'suanpan cluster kill banks'. All of them keep the same \
+            To change their behaviour, first end them with 'suanpan fault kill banks'. All of them keep the same \
             agreements, in agreements.csv.
 
             Exit codes: 0 the time of --for is over, 130 interrupted.

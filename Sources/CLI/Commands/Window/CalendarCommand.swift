@@ -40,7 +40,7 @@ struct CalendarCommand: ParsableCommand {
                 .notAllowed,
                 "that would close \(first.compactText), which is held open, for good: at most "
                     + "\(Limits.maximumOpenDays) days are open. If it may close, "
-                    + "'suanpan window calendar release' first")
+                    + "'suanpan window calendar hold --cancel' first")
         }
         // They are sent in any case: the node that has replied may lag, and a hold must not get lost.
         let overrides = changed.overrides
@@ -121,7 +121,7 @@ struct CalendarHold: AsyncParsableCommand {
 
             Examples:
               suanpan window calendar hold
-              suanpan window calendar release
+              suanpan window calendar hold --cancel
             """)
     @OptionGroup var location: WorkspaceOptions
     @OptionGroup var output: OutputOptions
@@ -132,7 +132,7 @@ struct CalendarHold: AsyncParsableCommand {
             overrides.heldFrom =
                 overrides.heldFrom == .none ? usual.lowerBound : min(overrides.heldFrom, usual.lowerBound)
         }
-        output.remark("open days stay open until 'suanpan window calendar release'")
+        output.remark("open days stay open until 'suanpan window calendar hold --cancel'")
     }
 }
 
@@ -141,7 +141,7 @@ struct CalendarRelease: AsyncParsableCommand {
         commandName: "release", abstract: "Let days close at their usual hours again.",
         discussion: """
             Example:
-              suanpan window calendar release
+              suanpan window calendar hold --cancel
             """)
 
     @OptionGroup var location: WorkspaceOptions
@@ -198,7 +198,7 @@ struct CalendarConfirm: AsyncParsableCommand {
             cluster needs no confirmation: 'cluster up' trusts the clock of this machine.
 
             Example:
-              suanpan window calendar confirm --date $(TZ=UTC-8 date +%Y%m%d)
+              suanpan window calendar confirm --day $(TZ=UTC-8 date +%Y%m%d)
             """)
     @OptionGroup var location: WorkspaceOptions
     @Option(help: "Today in the calendar's zone, as YYYYMMDD. Do not take it from the nodes' clocks.")

@@ -15,7 +15,7 @@ struct SettleCommand: AsyncParsableCommand {
             Settlement is idempotent: after a crash, the next command continues where this one stopped, and no \
             window is settled twice. 'suanpan simulate central-bank' shows the central bank's books.
 
-            After 'suanpan cluster recover', it gives the ledger back the deposits and withdrawals that were lost, and \
+            After 'suanpan admin recover', it gives the ledger back the deposits and withdrawals that were lost, and \
             cuts off. Then it shows one difference: the sums of all windows, less what the central bank has booked. \
             It books the difference only with --confirm.
 
@@ -47,7 +47,7 @@ struct SettleCommand: AsyncParsableCommand {
 
     func run() async throws {
         if let file, ![".csv", ".xml"].contains(file.suffix(4).lowercased()) {
-            throw Failure.usage("--file \(file): the name must end in .csv or .xml")
+            throw Failure.usage("--out \(file): the name must end in .csv or .xml")
         }
         if let confirm, confirm.count != 16 || !confirm.allSatisfy(\.isHexDigit) {
             throw Failure.usage(

@@ -222,7 +222,7 @@ struct WindowPositions: AsyncParsableCommand {
         return tables.isEmpty ? "window \(window) has no payments" : tables.joined(separator: "\n")
     }
 
-    /// The message that 'suanpan settle --file' writes. It has the time when the central bank has booked the window.
+    /// The message that 'suanpan settle --out' writes. It has the time when the central bank has booked the window.
     private func message(_ settlement: Settlement, _ client: SuanpanClient) async throws -> String {
         let workspace = location.workspace
         let bookings = try workspace.centralBank().bookings

@@ -22,7 +22,7 @@ extension Payments {
             found.append(
                 Blocker(
                     .shardLost, "no node has \(named(down)), so no window can settle",
-                    do: "suanpan cluster recover --backup DIR"))
+                    do: "suanpan admin recover --backup DIR"))
         }
         if let ahead = ledgerAheadMicros(of: group), ahead > Self.aheadTolerance {
             found.append(
@@ -81,13 +81,13 @@ extension Payments {
         if replicas.lacksForGood(shard), !isGivenUp {
             return Blocker(
                 .runsMissing, "all replicas lack runs or old entries, so some old ids and subscribers wait",
-                do: "restore the files; or: suanpan cluster recover")
+                do: "restore the files; or: suanpan admin recover")
         }
         guard shard.missingRunRecords > 0, replicas.peersWithAllRuns(of: shard.group).isEmpty else { return nil }
         return Blocker(
             .runsMissing, "runs are missing or damaged, so some old ids and refunds are unavailable",
             do: isGivenUp
-                ? "wait until their days have expired; or: suanpan cluster recover --backup DIR"
+                ? "wait until their days have expired; or: suanpan admin recover --backup DIR"
                 : "start the other nodes of the shard, or restore the files")
     }
 

@@ -96,7 +96,7 @@ final class WindowWatch: NodePart {
                 guard !before.contains(credits) else { continue }
                 context.emit(
                     .creditsHalted, of: shard.shard,
-                    ["missing": credits.text, "action": "suanpan cluster recover --copied-back"])
+                    ["missing": credits.text, "action": "suanpan admin recover --copied-back"])
             }
         }
     }

@@ -8,7 +8,7 @@ import SuanpanWire
 /// ```
 ///   a map of a later epoch ──▶ durable ──▶ all connections end, and all replicas leave their terms
 ///                                          ├─ a shard with a quorum elects a leader
-///                                          └─ a lost shard waits until `cluster recover` names its replica
+///                                          └─ a lost shard waits until `admin recover` names its replica
 /// ```
 extension Placement {
     func serve(_ request: RecoveryRequest, _ reply: ReplyAddress, _ connection: Connection) {

@@ -36,7 +36,7 @@ final class LeaderWatch: NodePart {
             [
                 "shards": waiting.map(\.shard.description).joined(separator: " "),
                 "nodes": Set(awaited).sorted().map(\.description).joined(separator: " "),
-                "action": "start these nodes; if there was data, and its disks are lost: suanpan cluster recover",
+                "action": "start these nodes; if there was data, and its disks are lost: suanpan admin recover",
             ])
     }
 

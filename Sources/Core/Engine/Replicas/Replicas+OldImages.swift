@@ -25,7 +25,7 @@ extension Replicas {
         guard let witness else { return }
         isOldImage = true
         context.emit(
-            .oldImage, ["peer": "\(witness.node)", "action": "if a shard then has no leader: suanpan cluster recover"])
+            .oldImage, ["peer": "\(witness.node)", "action": "if a shard then has no leader: suanpan admin recover"])
         for group in groups.all { raft(of: group) { $0.distrustDisk(&$1) } }
         fencedAt = log.appendedThrough
     }

@@ -60,7 +60,7 @@ extension Replicas {
                 .replicaCameBackEmpty, of: group.shard,
                 [
                     "replica": "\(replica)",
-                    "action": "where no quorum is left that has the data: suanpan cluster recover",
+                    "action": "where no quorum is left that has the data: suanpan admin recover",
                 ])
         case .halted(let reason): context.emit(.replicaHalted, of: group.shard, ["reason": "\(reason)"])
         case .membershipCommitted(let membership):

@@ -27,14 +27,14 @@ extension Engine {
         }
         if group.raft.awaitsRecovery, links.leaders[shard] == nil {
             return NodeStatus.NotVoting(
-                "the shard's recovery is not finished", do: "repeat 'cluster recover' or 'cluster restore'")
+                "the shard's recovery is not finished", do: "repeat 'admin recover' or 'admin restore'")
         }
         let awaited = group.raft.awaitedForBootstrap
         if !awaited.isEmpty {
             let nodes = Set(awaited.map(\.node)).sorted().map(\.description).joined(separator: ", ")
             return NodeStatus.NotVoting(
                 "its disk is new, and the shard needs node \(nodes) to bootstrap",
-                do: "start it; if there was data, and its disks are lost: suanpan cluster recover")
+                do: "start it; if there was data, and its disks are lost: suanpan admin recover")
         }
         if links.peers.flatMap({ $0.report?[shard]?.voters ?? [] }).contains(where: { $0.node == me.node && $0 > me }) {
             return NodeStatus.NotVoting("another disk has replaced this one", do: anew)
@@ -57,14 +57,14 @@ extension Engine {
         }
         if replicas.isOldImage, fence.contains(.noVote) {
             return NodeStatus.NotVoting(
-                "its disk is an old image", do: "wait for a leader; without a quorum: suanpan cluster recover")
+                "its disk is an old image", do: "wait for a leader; without a quorum: suanpan admin recover")
         }
         // `leaderlessSince` is up to a second old: the shard may have a leader since then.
         if !group.raft.leaderIsLive, let since = group.leaderlessSince, now - since >= Self.electionWait {
             // Recovering replicas may be the reason: they elect nobody.
             let advice =
                 fence.contains(.noVote)
-                ? "start the other nodes; without a quorum: suanpan cluster recover"
+                ? "start the other nodes; without a quorum: suanpan admin recover"
                 : "start the other nodes, or repair the network"
             return NodeStatus.NotVoting("it has no leader", do: advice)
         }

@@ -127,7 +127,7 @@ package actor ClusterSource: ConsoleSource {
         return [status.handOver(during: planned), status.warning(of: planned)].compactMap { $0 }
     }
 
-    /// The fault outlives the console, unless the nodes run elsewhere. Whoever types 'suanpan cluster heal' ends it too.
+    /// The fault outlives the console, unless the nodes run elsewhere. Whoever types 'suanpan fault heal' ends it too.
     package func inject(_ fault: Fault) async throws -> ActiveFault { try await supervisor.inject(fault) }
 
     package func heal(_ numbers: [Int]) async throws -> [ActiveFault] { try await supervisor.heal(numbers) }

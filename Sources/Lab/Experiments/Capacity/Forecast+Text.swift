@@ -167,12 +167,12 @@ extension Forecast {
         if keepsCluster(for: advice) {
             let needsMachines = cluster.machines > record.cluster.machines
             let count = cluster.nodesPerMachine - (needsMachines ? 0 : record.cluster.nodesPerMachine)
-            return "suanpan cluster add-node --city CITY --machine NAME --count \(count)\(record.dirOption ?? "")"
+            return "suanpan admin add-node --city CITY --machine NAME --count \(count)\(record.dirOption ?? "")"
                 + "  # for each \(needsMachines ? "new " : "")machine"
         }
         let days = requirements.retainedDays
         return "suanpan cluster create --nodes \(cluster.nodes) --nodes-per-machine \(cluster.nodesPerMachine) "
-            + "--sites \(cluster.cities)x1 --shards \(cluster.shards)"
+            + "--cities \(cluster.cities)x1 --shards \(cluster.shards)"
             + (cluster.replicas == ClusterShape().replicas ? "" : " --replicas \(cluster.replicas)")
             + (days == Limits.usualRetainedDays ? "" : " --retained-days \(days)")
     }

@@ -69,7 +69,7 @@ package struct Forecast: Sendable {
         guard worst.error <= SelfCheck.tolerance else {
             throw NoAdvice(
                 .unknown,
-                "the self-check is \(worst.error.wholePercent) off; try a quiet machine or a longer --budget.",
+                "the self-check is \(worst.error.wholePercent) off; try a quiet machine or a longer --for.",
                 "The worst prediction was that of the \(worst.subject).")
         }
         guard record.cluster.replicas > 1 || requirements.survive ?? .nothing == .nothing else {

@@ -47,7 +47,7 @@ extension Evaluation {
         }
         facts += [
             ["report", "\(directory)/report.html".shellWord],
-            ["evaluate", "suanpan chaos check \(directory.shellWord)"],
+            ["evaluate", "suanpan chaos report \(directory.shellWord)"],
         ]
         // A command stays in one line, so that it can be pasted.
         facts = facts.flatMap { fact -> [[String]] in

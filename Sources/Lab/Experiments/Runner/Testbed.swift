@@ -114,7 +114,7 @@ package struct Testbed: Sendable {
             throw Failure(
                 .experiment,
                 "process \(other) injects faults into this cluster now: wait until it has ended. "
-                    + "'suanpan cluster faults' shows what it does")
+                    + "'suanpan fault list' shows what it does")
         }
         for fault in try await supervisor.heal() { log("ended, because it was left behind: \(fault.text)") }
         try await cancelWhenGracefulShutdown { try await supervisor.awaitHealth() }

@@ -89,7 +89,7 @@ extension Admin {
             throw Failure(
                 .unavailable,
                 "the workspace and the running nodes use the new addresses, but the map lacks them, because the "
-                    + "directory has no leader. Start more nodes, or run 'suanpan cluster recover' if their disks are "
+                    + "directory has no leader. Start more nodes, or run 'suanpan admin recover' if their disks are "
                     + "lost. Then repeat this command, with all nodes that have moved")
         }
         return moved.map(\.id).sorted()

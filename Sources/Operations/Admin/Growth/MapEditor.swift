@@ -165,7 +165,7 @@ package struct MapEditor: Sendable {
         guard let reply else {
             let hasFiles = FileStore.exists(workspace.nodeFile(node.id))
             let advice =
-                hasFiles ? "check that it runs" : "'cluster prepare-node' writes the files with which it starts"
+                hasFiles ? "check that it runs" : "'admin add-node --prepare' writes the files with which it starts"
             throw Self.refusal("\(reason); \(advice)")
         }
         guard reply.state == .empty else {

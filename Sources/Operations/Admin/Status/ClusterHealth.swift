@@ -67,7 +67,7 @@ extension ClusterStatus {
         guard let faults else { return health }
         let what = faults.count == 1 ? faults[0] : "\(faults.count) faults"
         return ClusterHealth(
-            level: health.level, reasons: health.reasons + ["fault injection, \(what): suanpan cluster heal"])
+            level: health.level, reasons: health.reasons + ["fault injection, \(what): suanpan fault heal"])
     }
 
     /// Whether the cluster is healthy, apart from banks, gateways, slow links, and blockers that do not stop its
@@ -110,7 +110,7 @@ extension ClusterStatus {
         if nodes.allSatisfy({ $0.state == .stopped }) {
             let elsewhere =
                 "no node can be reached: check the network, and start the nodes on their machines. If they have new "
-                + "addresses, see 'cluster readdress'"
+                + "addresses, see 'admin readdress'"
             return ClusterHealth(
                 level: .down, reasons: [isElsewhere == true ? elsewhere : "no node is running: suanpan cluster up"])
         }
@@ -182,7 +182,7 @@ extension ClusterStatus {
     private var creditReasons: [String] {
         guard let stopped = stoppedCredits, let first = stopped.first else { return [] }
         return [
-            "no settlement window closes, because credits have stopped: suanpan cluster recover --copied-back",
+            "no settlement window closes, because credits have stopped: suanpan admin recover --copied-back",
             "  \(first)" + (stopped.count > 1 ? ", and \(stopped.count - 1) more" : ""),
         ]
     }
@@ -233,7 +233,7 @@ extension ClusterStatus {
         }
         return accepted.compactMap { node in
             guard let disk = node.disk, !lost(node).isEmpty else { return nil }
-            let advice = needsRecovery ? "suanpan cluster recover" : disk.advice
+            let advice = needsRecovery ? "suanpan admin recover" : disk.advice
             return "node \(node.id) is \(node.state), and \(disk.why): \(advice)"
         }
     }

@@ -47,12 +47,12 @@ extension ClusterStatus {
         let all = nodes.compactMap(\.versions)
         guard let active = all.map(\.active).max(), let highest = all.map(\.highest).max() else { return nil }
         if let required = all.map(\.required).max(), required > active {
-            return "\(active), upgrading to \(required): suanpan cluster upgrade"
+            return "\(active), upgrading to \(required): suanpan admin upgrade"
         }
         guard highest > active else { return "\(active)" }
         let old = nodes.filter { $0.versions?.highest != highest }.map(\.id)
         return old.isEmpty
-            ? "\(active), ready for \(highest): suanpan cluster upgrade"
+            ? "\(active), ready for \(highest): suanpan admin upgrade"
             : "\(active); not ready for \(highest): \(old.named)"
     }
 

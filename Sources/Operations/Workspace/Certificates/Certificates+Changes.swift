@@ -49,7 +49,7 @@ extension Certificates {
             let stored = try? trust.inspect(FileStore.bytes(certificate(name))), stored.status != .valid
         else { return nil }
         return NodeStatus.NotVoting(
-            "its certificate is \(stored.status.rawValue)", do: "suanpan cluster certificates renew \(name)")
+            "its certificate is \(stored.status.rawValue)", do: "suanpan admin certificates renew \(name)")
     }
 
     /// A sort key that compares numbers by value, so that `node-2` comes before `node-10`.
@@ -67,7 +67,7 @@ extension Certificates {
             // Another number is no mistyped word, but another participant.
             let similar = known.filter { $0.name.filter(\.isNumber) == name.filter(\.isNumber) }
             let advice = Spelling(name).closest(of: similar) { $0.name }.map { "did you mean '\($0.name)'?" }
-            let listing = "'suanpan cluster certificates' lists all"
+            let listing = "'suanpan admin certificates' lists all"
             throw .usage("there is no certificate '\(name)': \(advice ?? listing)")
         }
     }

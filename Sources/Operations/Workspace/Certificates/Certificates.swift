@@ -112,7 +112,7 @@ extension Certificates {
     }
 
     /// The command that replaces the authority.
-    package var replacement: String { "suanpan cluster certificates new-authority" }
+    package var replacement: String { "suanpan admin certificates new-authority" }
 
     var workspace: Workspace {
         Workspace(path: String(directory[..<(directory.lastIndex(of: "/") ?? directory.endIndex)]))

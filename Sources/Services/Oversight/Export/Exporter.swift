@@ -105,7 +105,7 @@ package final class Exporter: Sendable {
             } catch ClientError.refused(let refusal) where refusal.code == .cursorAhead {
                 let problem =
                     "shard \(refusal.shard) lacks payments that the archive has. If its nodes were started from old "
-                    + "copies of their disks, run 'suanpan cluster recover --copied-back'"
+                    + "copies of their disks, run 'suanpan admin recover --copied-back'"
                 guard waits else { throw Failure(.archive, problem) }
                 if attempt % 60 == 0 { emit(.waiting(problem)) }
             }

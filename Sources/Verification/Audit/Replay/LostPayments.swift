@@ -129,7 +129,7 @@ package struct LostPayments: Sendable {
         guard kept.isComplete || down.contains(log.shard) else {
             return gaps.append(
                 "\(log.name): its kept log cannot be replayed to the end: see 'suanpan audit'. If the nodes run on "
-                    + "other machines, name the current backup with --kept")
+                    + "other machines, name the current backup with --backup")
         }
         // A shard's own log decides its payments. Without the other logs, the checks of an audit mean nothing.
         let ignored = Findings()

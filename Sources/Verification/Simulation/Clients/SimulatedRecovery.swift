@@ -3,7 +3,7 @@ import SuanpanClearingModel
 import SuanpanGrowth
 import SuanpanWire
 
-/// One invocation of `cluster recover` or `cluster restore`. It drives the real steps, as `Recoverer` does.
+/// One invocation of `admin recover` or `admin restore`. It drives the real steps, as `Recoverer` does.
 final class SimulatedRecovery {
     /// How long the command may take after its confirmation, and after each restored part, in microseconds.
     private static let timeout: UInt64 = 10_000_000

@@ -8,7 +8,7 @@ import SuanpanLogStore
 struct Disaster {
     /// From a loss until every shard has all its voters again. Meanwhile no disk is damaged.
     var isOpen = false
-    /// Whether the operators run `cluster recover` until it succeeds, and whether with `--force`.
+    /// Whether the operators run `admin recover` until it succeeds, and whether with `--force`.
     var wantsRecovery = false
     var isForced = false
     /// Whether they add `--backup`. Meanwhile the backup's process is stopped.

@@ -24,13 +24,13 @@ extension ShardLeader {
             found.append(
                 Blocker(
                     .transfersAwaited, "new payments wait until the lost withdrawals are back",
-                    do: "suanpan cluster resume-payments"))
+                    do: "suanpan admin reopen"))
         }
         if awaitsVoter {
             found.append(
                 Blocker(
                     .voterAwaited, "new payments wait for a second copy of the log",
-                    do: "start the lost nodes; or, to pay with one copy: suanpan cluster resume-payments --force"))
+                    do: "start the lost nodes; or, to pay with one copy: suanpan admin reopen --force"))
         }
         return found
     }

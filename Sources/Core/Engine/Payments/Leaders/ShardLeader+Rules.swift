@@ -29,7 +29,7 @@ extension ShardLeader {
         }
         return Blocker(
             .rulesAwaited, "new payments wait for the rules of the directory",
-            do: "\(advice); or, to pay by the old rules: suanpan cluster resume-payments --force")
+            do: "\(advice); or, to pay by the old rules: suanpan admin reopen --force")
     }
 
     /// Whether a ready leader of the directory has named its version since about this time.

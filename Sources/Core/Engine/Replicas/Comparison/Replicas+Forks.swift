@@ -7,7 +7,7 @@ import SuanpanWire
 /// Finds where two histories of a shard part, and makes that known.
 ///
 /// ```
-///   dispute ──▶ search ──▶ the halted replica's notice ──▶ the cluster map ──▶ `cluster recover` ends it
+///   dispute ──▶ search ──▶ the halted replica's notice ──▶ the cluster map ──▶ `admin recover` ends it
 /// ```
 extension Replicas {
     /// The forks of halted replicas, also those that the map does not have yet.
@@ -95,7 +95,7 @@ extension Replicas {
 
     // MARK: Status
 
-    private static let forkAdvice = "keep all disks; suanpan audit; suanpan cluster recover"
+    private static let forkAdvice = "keep all disks; suanpan audit; suanpan admin recover"
 
     /// What to do with a node whose data is of no use to its shards any more. It may have payments that no other has.
     static func newDisk(for node: NodeID) -> String {

@@ -34,7 +34,7 @@ extension Replicas {
         return Blocker(
             .clockAheadOfLog,
             "the clock of node \(me.node) shows \(context.today.compactText), but the log ends on \(last.compactText)",
-            do: "if this date is wrong, set the clocks; if not: suanpan window calendar confirm --date YYYYMMDD")
+            do: "if this date is wrong, set the clocks; if not: suanpan window calendar confirm --day YYYYMMDD")
     }
 
     /// The refusal of a request that needs an entry, if the group `awaitsDate`.
