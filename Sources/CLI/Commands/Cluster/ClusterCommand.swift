@@ -19,27 +19,27 @@ struct ClusterCommand: ParsableCommand {
             ClusterUp.self, ClusterRun.self, ClusterEnv.self, ClusterCreate.self, ClusterValidate.self,
             ClusterInit.self, ClusterConnect.self, ClusterList.self,
             ClusterStatusCommand.self, ClusterLogs.self, ClusterRestart.self,
-            ClusterUpgrade.self, ClusterKnownVersion.self, ClusterScrub.self, ClusterCertificates.self,
+            AdminUpgrade.self, ClusterKnownVersion.self, AdminScrub.self, AdminCertificates.self,
             GenerateCommand.self, ClusterDown.self, ClusterPurge.self,
         ],
         groupedSubcommands: [
             CommandGroup(
                 name: "Growth",
                 subcommands: [
-                    ClusterAddNode.self, ClusterPrepareNode.self, ClusterDecommission.self, CancelDecommission.self,
-                    ClusterRebalance.self, CancelRebalance.self, ClusterDeadAfter.self, ClusterReaddress.self,
+                    AdminAddNode.self, ClusterPrepareNode.self, AdminDecommission.self, CancelDecommission.self,
+                    AdminRebalance.self, CancelRebalance.self, AdminDeadAfter.self, AdminReaddress.self,
                 ]),
             CommandGroup(
                 name: "Disaster",
-                subcommands: [ClusterRecover.self, ClusterRestore.self, ResumePayments.self, ClusterLostPayments.self]),
+                subcommands: [AdminRecover.self, AdminRestore.self, AdminReopen.self, AdminLostPayments.self]),
             CommandGroup(
                 name: "Fault",
                 subcommands: [
-                    ClusterKill.self, ClusterPause.self, ClusterUnpause.self, ClusterPowerOff.self,
-                    ClusterPartition.self, ClusterSlow.self, ClusterDisk.self, ClusterClock.self,
-                    ClusterLoseResponse.self, ClusterDelayResponse.self, ClusterRepeatEvents.self,
-                    ClusterRefuseRequest.self,
-                    ClusterFaults.self, ClusterHeal.self,
+                    FaultKill.self, FaultPause.self, ClusterUnpause.self, FaultPowerOff.self,
+                    FaultPartition.self, FaultSlow.self, FaultDisk.self, FaultClock.self,
+                    FaultLoseResponse.self, FaultDelayResponse.self, FaultRepeatEvents.self,
+                    FaultRefuseRequest.self,
+                    FaultList.self, FaultHeal.self,
                 ]),
         ])
 }
@@ -90,7 +90,7 @@ struct TargetOptions: ParsableArguments {
     }
 }
 
-struct ClusterKill: AsyncParsableCommand {
+struct FaultKill: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "kill", abstract: "Crash nodes (SIGKILL).",
         discussion: """
@@ -117,7 +117,7 @@ struct ClusterKill: AsyncParsableCommand {
     }
 }
 
-struct ClusterPause: AsyncParsableCommand {
+struct FaultPause: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "pause", abstract: "Pause nodes (SIGSTOP), with their connections open.",
         discussion: """

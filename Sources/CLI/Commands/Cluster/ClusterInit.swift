@@ -50,7 +50,7 @@ struct ClusterInit: AsyncParsableCommand {
     }
 }
 
-struct ClusterRestore: AsyncParsableCommand {
+struct AdminRestore: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "restore", abstract: "Restore a backup on nodes with empty disks.",
         discussion: """

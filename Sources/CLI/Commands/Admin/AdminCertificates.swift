@@ -7,7 +7,7 @@ import SuanpanTLS
 import SuanpanText
 import SuanpanWorkspace
 
-struct ClusterCertificates: ParsableCommand {
+struct AdminCertificates: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "certificates", abstract: "List, renew or revoke certificates without downtime.",
         discussion: """

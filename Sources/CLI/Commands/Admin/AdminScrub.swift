@@ -7,7 +7,7 @@ import SuanpanText
 import SuanpanWire
 import SuanpanWorkspace
 
-struct ClusterScrub: AsyncParsableCommand {
+struct AdminScrub: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "scrub", abstract: "Let all nodes read their files now, to find and repair damage.",
         discussion: """

@@ -21,7 +21,7 @@ struct LinkOptions: ParsableArguments {
     }
 }
 
-struct ClusterPartition: AsyncParsableCommand {
+struct FaultPartition: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "partition", abstract: "Partition the network, with the connections open.",
         discussion: """
@@ -51,7 +51,7 @@ struct ClusterPartition: AsyncParsableCommand {
     }
 }
 
-struct ClusterSlow: AsyncParsableCommand {
+struct FaultSlow: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "slow", abstract: "Add latency to links, or limit their bandwidth.",
         discussion: """

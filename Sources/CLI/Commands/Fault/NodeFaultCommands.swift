@@ -2,7 +2,7 @@ import ArgumentParser
 import SuanpanCommandSupport
 import SuanpanFaults
 
-struct ClusterPowerOff: AsyncParsableCommand {
+struct FaultPowerOff: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "power-off", abstract: "Simulate a power loss of nodes.",
         discussion: """
@@ -17,7 +17,7 @@ struct ClusterPowerOff: AsyncParsableCommand {
     func run() async throws { try await duration.inject(.powerOff(options.read()), in: options.workspace) }
 }
 
-struct ClusterDisk: AsyncParsableCommand {
+struct FaultDisk: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "disk", abstract: "Make disks stall, slow down, fill up or fail.",
         discussion: """
@@ -48,7 +48,7 @@ struct ClusterDisk: AsyncParsableCommand {
     }
 }
 
-struct ClusterClock: AsyncParsableCommand {
+struct FaultClock: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "clock", abstract: "Skew the wall clocks of nodes.",
         discussion: """

@@ -6,7 +6,7 @@ import SuanpanFiles
 import SuanpanText
 import SuanpanWorkspace
 
-struct ClusterLostPayments: AsyncParsableCommand {
+struct AdminLostPayments: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "lost-payments", abstract: "List the payments that only an old disk or backup has.",
         discussion: """

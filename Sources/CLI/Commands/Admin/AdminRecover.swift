@@ -9,7 +9,7 @@ import SuanpanText
 import SuanpanWire
 import SuanpanWorkspace
 
-struct ClusterRecover: AsyncParsableCommand {
+struct AdminRecover: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "recover",
         abstract: "Recover shards that have lost a quorum of disks, or have forked.",

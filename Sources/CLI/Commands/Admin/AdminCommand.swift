@@ -3,7 +3,7 @@ import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanCommandSupport
 
-struct ClusterUpgrade: AsyncParsableCommand {
+struct AdminUpgrade: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "upgrade", abstract: "Activate the cluster version of a new program, for good.",
         discussion: """

@@ -5,7 +5,7 @@ import SuanpanFaults
 import SuanpanSupervisor
 import SuanpanText
 
-struct ClusterFaults: AsyncParsableCommand {
+struct FaultList: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "faults", abstract: "List the injected faults.",
         discussion: """
@@ -55,7 +55,7 @@ struct FaultRow: Encodable {
     }
 }
 
-struct ClusterHeal: AsyncParsableCommand {
+struct FaultHeal: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "heal", abstract: "End injected faults.",
         discussion: """

@@ -7,7 +7,7 @@ import SuanpanSupervisor
 import SuanpanText
 import SuanpanWorkspace
 
-struct ClusterAddNode: AsyncParsableCommand {
+struct AdminAddNode: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "add-node", abstract: "Add nodes, and move replicas to them.",
         discussion: """
@@ -85,7 +85,7 @@ private func hostAndPort(_ text: String, of argument: String) throws(Failure) ->
     return (String(parts.1 ?? parts.2 ?? ""), port)
 }
 
-struct ClusterReaddress: AsyncParsableCommand {
+struct AdminReaddress: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "readdress", abstract: "Tell the cluster the new addresses of some nodes, or of all.",
         discussion: """
@@ -120,7 +120,7 @@ struct ClusterReaddress: AsyncParsableCommand {
     }
 }
 
-struct ClusterDecommission: AsyncParsableCommand {
+struct AdminDecommission: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "decommission", abstract: "Move all replicas off nodes, and drop the nodes.",
         discussion: """
@@ -164,7 +164,7 @@ struct NodeList: ParsableArguments {
     }
 }
 
-struct ClusterRebalance: AsyncParsableCommand {
+struct AdminRebalance: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "rebalance", abstract: "Spread replicas and leaders evenly over the nodes.",
         discussion: """
@@ -192,7 +192,7 @@ struct CancelRebalance: AsyncParsableCommand {
     func run() async throws { try await options.run(.rebalance(false)) }
 }
 
-struct ClusterDeadAfter: AsyncParsableCommand {
+struct AdminDeadAfter: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "dead-after", abstract: "Set how long a node may be silent before it is replaced.",
         discussion: """

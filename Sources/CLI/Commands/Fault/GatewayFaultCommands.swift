@@ -14,7 +14,7 @@ struct GatewayFaultOptions: ParsableArguments {
     }
 }
 
-struct ClusterLoseResponse: AsyncParsableCommand {
+struct FaultLoseResponse: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "lose-response", abstract: "Lose the gateway's response to the next payment.",
         discussion: """
@@ -28,7 +28,7 @@ struct ClusterLoseResponse: AsyncParsableCommand {
     func run() async throws { try await options.inject(.loseResponse) }
 }
 
-struct ClusterDelayResponse: AsyncParsableCommand {
+struct FaultDelayResponse: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "delay-response", abstract: "Delay the gateway's response to the next payment.",
         discussion: """
@@ -44,7 +44,7 @@ struct ClusterDelayResponse: AsyncParsableCommand {
     func run() async throws { try await options.inject(.delayResponse(milliseconds: delay.wholeMilliseconds)) }
 }
 
-struct ClusterRepeatEvents: AsyncParsableCommand {
+struct FaultRepeatEvents: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "repeat-events", abstract: "Let the gateway deliver its next events twice.",
         discussion: """
@@ -56,7 +56,7 @@ struct ClusterRepeatEvents: AsyncParsableCommand {
     func run() async throws { try await options.inject(.repeatEvents) }
 }
 
-struct ClusterRefuseRequest: AsyncParsableCommand {
+struct FaultRefuseRequest: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "refuse-request", abstract: "Let the gateway respond to the next request with 429 or 503.",
         discussion: """

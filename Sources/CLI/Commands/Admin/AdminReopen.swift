@@ -7,7 +7,7 @@ import SuanpanText
 import SuanpanWire
 import SuanpanWorkspace
 
-struct ResumePayments: AsyncParsableCommand {
+struct AdminReopen: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "resume-payments",
         abstract: "End the wait of recovered shards.",
