@@ -82,8 +82,8 @@ def main(program, rate, shards="6", seconds="10"):
         time.sleep(2)
         if rate == 0:
             return print(f"idle: {measure(directory, seconds)['cores']:.3f} cores")
-        command = [program, "load", "--rate", str(rate), "--mix", "transfers", "--authorise", "always", "--json"]
-        command += ["--connections", "16", "--warm-up", "3s", "--for", f"{seconds + 5}s"]
+        command = [program, "load", "--rate", f"{rate}:{seconds + 5}s", "--mix", "transfers", "--authorise", "always"]
+        command += ["--connections", "16", "--warm-up", "3s", "--json"]
         with subprocess.Popen(command + cluster, stdout=subprocess.PIPE, **quietly) as load:
             time.sleep(3.5)
             counts = measure(directory, seconds)

@@ -198,7 +198,7 @@ test_production() {
     quietly deploy -e suanpan_package=suanpan.deb -e suanpan_duckdb=duckdb
     expect "changed by a second run" '' "$(changed_machines)"
 
-    quietly operator 'suanpan cluster generate prometheus; suanpan cluster generate alerts
+    quietly operator 'suanpan cluster generate monitoring
         cp ansible/prometheus-services.json monitoring'
     "$tools/prometheus" --config.file "$home/monitoring/prometheus.yml" \
         --storage.tsdb.path "$work/metrics" 2>/dev/null &

@@ -60,7 +60,7 @@ extension RealProcesses {
                 #expect(rows.map { [$0[0], $0[6], $0[9]] } == expected, "\(sources)")
             }
         }
-        #expect(try cluster.run("admin", "lost-payments", cluster.root, "-o", "\(cluster.root)/none").code == 2)
+        #expect(try cluster.run("admin", "lost-payments", cluster.root, "--out", "\(cluster.root)/none").code == 2)
     }
 
     @Test func aDeletedBackupIsFetchedAgainAndRestoredFromReadOnlyStorage() throws {

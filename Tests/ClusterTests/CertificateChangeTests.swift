@@ -117,7 +117,7 @@ extension RealProcesses {
         // It waits for node 2, and is killed.
         first.end()
         #expect(first.error.contains("1 of 3") && !first.error.contains("2 of 3"), "\(first.error)")
-        try cluster.resume(.node(2))
+        try cluster.heal()
         let second = try cluster.changeCertificates("new-authority")
         #expect(second.error.contains("3 of 3"), "\(second)")
         #expect(try cluster.onlyAuthority() != old)

@@ -143,7 +143,7 @@ extension RealProcesses {
         let authority = try CertificateAuthority(cluster.stored("ca"))
         try cluster.replace("node-3", with: authority.issue([.node(NodeID(3))], cluster: id, validity: .days(-1, 10)))
         try cluster.reloadCertificates(of: 3)
-        try cluster.resume(.node(1))
+        try cluster.heal()
         let node = try cluster.node(3)
         try eventually("node 3 reaches node 1") { try cluster.report(of: node)?.peers.contains(1) == true }
         try cluster.revoke(old.certificatePEM, on: 1)

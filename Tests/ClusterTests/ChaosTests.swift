@@ -52,7 +52,7 @@ extension TimedProcesses {
         #expect(outcome.json["safety"] as? String == "valid" && outcome.code == (hasLimit ? 1 : 0), "\(outcome)")
     }
 
-    @Test(arguments: [("gateway", 1), ("pauseGateway", 2)])
+    @Test(arguments: [("kill", 1), ("pause", 2)])
     func httpsStopsWithItsLastGateway(fault: String, count: Int) throws {
         let place = try LocalCluster()
         defer { place.end() }
@@ -62,8 +62,8 @@ extension TimedProcesses {
             cluster: {nodes: 3, shards: 1}
             load: {rate: 0, steady: 2s}
             gateways: {count: \(count), rate: 20}
-            faults: [{at: 2s, \(fault): 1, for: 12s}]
-            expect: {\(fault): {outage: 10s}}
+            faults: [{at: 2s, \(fault): gateway:1, for: 12s}]
+            expect: {\(fault) gateway: {outage: 10s}}
             """
         let arguments = ["chaos", "run", try place.file("s.yaml", scenario), "--out", "\(place.root)/run", "--json"]
         let outcome = try place.launch([LocalCluster.binary()] + arguments).wait(seconds: 180)

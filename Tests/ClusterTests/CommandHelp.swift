@@ -25,9 +25,9 @@ struct CommandHelp: Decodable {
 
     private var commandName: String
     private var superCommands: [String]?
-    private var shouldDisplay: Bool
     private var arguments: [Argument]?
     private var subcommands: [CommandHelp]?
+    var shouldDisplay: Bool
     var abstract: String?
     var discussion: String?
     var defaultSubcommand: String?
@@ -46,14 +46,13 @@ struct CommandHelp: Decodable {
     var path: [String] { Array(((superCommands ?? []) + [commandName]).dropFirst()) }
     /// As in `suanpan cluster up`.
     var name: String { (["suanpan"] + path).joined(separator: " ") }
-    var children: [CommandHelp] { (subcommands ?? []).filter { $0.shouldDisplay && $0.commandName != "help" } }
+    /// The subcommands, also the hidden ones.
+    var children: [CommandHelp] { (subcommands ?? []).filter { $0.commandName != "help" } }
     /// This command and all below it, in the order of the help.
     var all: [CommandHelp] { [self] + children.flatMap(\.all) }
 
-    /// Without hidden ones, and those that the argument parser adds.
-    var ownArguments: [Argument] {
-        (arguments ?? []).filter { $0.shouldDisplay && !["--help", "--version"].contains($0.name) }
-    }
+    /// The arguments, also the hidden ones, but not those that the argument parser adds.
+    var ownArguments: [Argument] { (arguments ?? []).filter { !["--help", "--version"].contains($0.name) } }
 
     /// The discussion before the examples, and the lines of the examples as they are printed.
     var parts: (text: String, examples: [String]) {

@@ -30,6 +30,7 @@ struct CommandReference {
 
     private func body(_ command: CommandHelp) -> [String] {
         var blocks = [Self.wrapped(command.abstract ?? "")] + Self.paragraphs(command.parts.text)
+        if !command.shouldDisplay { blocks.append("Mainly programs call this command, so the help does not list it.") }
         if let name = command.defaultSubcommand { blocks.append("The default subcommand is `\(name)`.") }
         var rest = command.ownArguments.filter { !common.contains($0) }
         var items: [String] = []
@@ -65,6 +66,7 @@ struct CommandReference {
             notes.append("default \(value)")
         }
         if argument.kind == .option, !argument.isOptional { notes.append("required") }
+        if !argument.shouldDisplay { notes.append("only in `--help-hidden`") }
         if argument.isRepeating { notes.append("repeatable") }
         let note = notes.isEmpty ? "" : " (\(notes.joined(separator: "; ")))"
         return wrapped("- `\(argument.name)`\(note): \(argument.abstract ?? "")", indent: "  ")

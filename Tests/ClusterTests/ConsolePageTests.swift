@@ -87,11 +87,11 @@ extension RealProcesses {
         try eventually("the console has ended too") { cluster.processes.isEmpty }
 
         // A detached console survives killed nodes. The next start replaces it, and 'down' ends it.
-        for last in [["kill", "all"], ["down"]] {
+        for last in [["fault", "kill", "all"], ["cluster", "down"]] {
             let detached = try cluster.mustRun(["cluster", "up", "--detach", "--console", "--console-port", "\(port)"])
             #expect(detached.out.contains("console: http://127.0.0.1:\(port)/#"), "\(detached)")
-            try cluster.mustRun(["cluster"] + last)
-            #expect(cluster.processes.count == (last == ["down"] ? 0 : 4), "supervisor, banks, gateway, console")
+            try cluster.mustRun(last)
+            #expect(cluster.processes.count == (last[1] == "down" ? 0 : 4), "supervisor, banks, gateway, console")
         }
     }
 }

@@ -103,13 +103,13 @@ extension RealProcesses {
     @Test func monitoringOfOtherMachines() throws {
         let cluster = try LocalCluster.forOtherMachines()
         defer { cluster.end() }
-        for kind in ["prometheus", "systemd"] { #expect(try cluster.generate(kind).code == 0) }
-        #expect(cluster.text("../prometheus/prometheus.yml").contains("198.51.100.3:7421"))
+        for kind in ["monitoring", "systemd"] { #expect(try cluster.generate(kind).code == 0) }
+        #expect(cluster.text("../monitoring/prometheus.yml").contains("198.51.100.3:7421"))
         #expect(cluster.text("../systemd/node-3/node.yaml").contains("\nmetrics: \"198.51.100.3:7421\"\n"))
         // Whoever reads the alert does not have this variable.
         let program = ["env", "SUANPAN_DIR=\(cluster.directory)", try LocalCluster.binary()]
         let alerts = try cluster.launch(
-            program + ["cluster", "generate", "alerts", "--out", "\(cluster.root)/alerts"]
+            program + ["cluster", "generate", "monitoring", "--out", "\(cluster.root)/alerts"]
         ).wait()
         #expect(alerts.code == 0, "\(alerts)")
         #expect(cluster.text("../alerts/alerts.yml").contains("suanpan settle --dir \(cluster.directory)\""))
@@ -125,11 +125,11 @@ extension RealProcesses {
         for (arguments, says) in [
             (["systemd", "--topology", "/no/such.yaml"], "/no/such.yaml: the topology file cannot be read"),
             (["systemd", "--topology", plan], "'suanpan cluster create --topology "),
-            (["systemd", "--topology", topology, "-o", "/dev/null/new"], "cannot make the directory /dev/null/new"),
+            (["systemd", "--topology", topology, "--out", "/dev/null/new"], "cannot make the directory /dev/null/new"),
             (["compose", "--topology", topology], "do not fit into one network of Docker"),
             (["ansible", "--topology", topology], "the nodes have loopback addresses"),
-            (["prometheus", "--dir", "/no/such/cluster"], "there is no cluster in /no/such/cluster"),
-            (["alerts", "--dir", cluster.directory, "--topology", topology], "give --dir or --topology, not both"),
+            (["monitoring", "--dir", "/no/such/cluster"], "there is no cluster in /no/such/cluster"),
+            (["monitoring", "--dir", cluster.directory, "--topology", topology], "give --dir or --topology, not both"),
         ] {
             let refused = try cluster.launch([LocalCluster.binary(), "cluster", "generate"] + arguments).wait()
             #expect(refused.code != 0 && refused.error.contains(says), "\(refused)")

@@ -109,6 +109,6 @@ extension RealProcesses {
         let retry = try cluster.run(
             "pay", "--id", "\(Payment(debtor: 17, sequence: 1).id)", "--creditor", "Twin", "--amount", "1.00")
         #expect(retry.code == 2 && retry.error.contains("--creditor 'Twin' cannot be looked up"), "\(retry)")
-        try cluster.mustRun(["cluster", "unpause", "1"])
+        try cluster.mustRun(["fault", "heal"])
     }
 }

@@ -7,6 +7,9 @@ import Testing
 /// console has a fixed port.
 @Suite(.serialized)
 struct ExampleTests {
+    /// The commands that change the nodes. Their examples have a cluster of their own.
+    private static let groups = ["cluster", "fault", "admin"]
+
     private let root: CommandHelp
     private let shell: ExampleShell
 
@@ -21,14 +24,14 @@ struct ExampleTests {
         let up = try #require(try root.examples.map(shell.run).first)
         let payment = try #require(up.out.split(separator: "\n").last)
         #expect(try shell.run(String(payment)).out.contains("accepted"), "\(payment)")
-        for command in root.children where !(ExperimentExampleTests.commands + ["cluster"]).contains(command.path[0]) {
+        for command in root.children where !(ExperimentExampleTests.commands + Self.groups).contains(command.path[0]) {
             for example in command.all.flatMap(\.examples) { try shell.run(example) }
         }
     }
 
     @Test func examplesOfTheClusterCommands() throws {
         defer { shell.end() }
-        let commands = root.all.filter { $0.path.first == "cluster" }
+        let commands = root.all.filter { Self.groups.contains($0.path.first ?? "") }
         let (first, last) = ([["cluster", "up"]], [["cluster", "down"], ["cluster", "purge"]])
         let others = commands.filter { !(first + last).contains($0.path) }
         for command in commands.filter({ first.contains($0.path) }) + others {

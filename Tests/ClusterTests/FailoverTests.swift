@@ -60,7 +60,7 @@ extension TimedProcesses {
             try cluster.status().shards.allSatisfy { $0.leader != nil && $0.leader != paused }
         }
         try load.awaitSecond(5)
-        try cluster.resume(.node(paused))
+        try cluster.heal()
         let result = try load.finish()
         #expect(Load.ends.contains(result.code), "\(result)")
         try cluster.awaitCaughtUp()

@@ -39,7 +39,7 @@ extension RealProcesses {
         defer { cluster.end() }
         for (fault, state) in [("kill", "stopped"), ("pause", "paused")] {
             let before = try cluster.node(2).pid
-            let command = try cluster.start("cluster", fault, "2", "--for", "1h")
+            let command = try cluster.start("fault", fault, "2", "--for", "1h")
             try command.awaitWhileRunning("the \(fault)") { command.error.contains("lasts 1h") }
             #expect(try cluster.node(2).state == state)
             command.signal(SIGINT)

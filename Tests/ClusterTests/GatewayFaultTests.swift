@@ -19,7 +19,7 @@ extension RealProcesses {
 
         // The oldest fault comes first, and a request for the day uses up none.
         for words in [["lose-response"], ["refuse-request", "--status", "429"], ["refuse-request"]] {
-            try cluster.mustRun(["cluster"] + words)
+            try cluster.mustRun(["fault"] + words)
         }
         #expect(try payers[0].get("/v1/caller").status == 200)
         #expect(try (1...4).map { _ in try payers[0].put(path, body).status } == [0, 429, 503, 200])
@@ -31,7 +31,7 @@ extension RealProcesses {
         try cluster.mustRun(["fault", "repeat-events"])
         let payee = try cluster.gateway(as: 3002)
         for count in [2, 1] { #expect(try (payee.get("/v1/events?wait=30").json["events"] as? [Any])?.count == count) }
-        for command in ["pause", "unpause"] { try cluster.mustRun(["cluster", command, "gateway:1"]) }
+        try cluster.mustRun(["fault", "pause", "gateway:1", "--for", "100ms"])
         try eventually("the faults end") { try cluster.mustRun(["fault", "list"]).out.contains("no injected") }
 
         let arguments = ["chaos", "run", "integration", "--dir", cluster.directory, "--out", "\(cluster.root)/run"]

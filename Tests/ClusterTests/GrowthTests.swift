@@ -94,7 +94,7 @@ extension RealProcesses {
         try rebalance.awaitWhileRunning("the blocker") { rebalance.error.contains("waits for node 3") }
         rebalance.signal(SIGINT)
         let interrupted = try rebalance.wait()
-        #expect(interrupted.code == 130 && interrupted.error.contains("cancel-rebalance"), "\(interrupted)")
+        #expect(interrupted.code == 130 && interrupted.error.contains("rebalance --cancel"), "\(interrupted)")
         try eventually("the status says why") { try cluster.run("cluster", "status").out.contains("waits for node 3") }
         #expect(try cluster.mustRun(["admin", "rebalance", "--cancel"]).out.contains("cancelled"))
 

@@ -74,7 +74,7 @@ extension RealProcesses {
         let warning = "the directory and shards 1 2 will have no quorum: payments wait until the fault is over"
         let paused = try cluster.run("fault", "pause", "2")
         #expect(paused.code == 0 && paused.error.contains(warning), "\(paused)")
-        try cluster.resume(.node(2))
+        try cluster.heal()
         for node in [1, 2] { try cluster.cut(3, node, false) }
         let healed = try cluster.run("cluster", "status", "--wait", "30s")
         #expect(healed.code == 0 && healed.out.hasPrefix("healthy: "), "\(healed)")

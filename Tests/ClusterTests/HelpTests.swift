@@ -8,10 +8,47 @@ struct HelpTests {
     init() throws { root = try CommandHelp.root() }
 
     @Test func fewCommandsAreAtTheTop() throws {
-        #expect(root.children.count <= 21 && root.children.first?.path == ["demo"])
+        #expect(root.children.count <= 23 && root.children.first?.path == ["demo"])
         let help = try Outcome(of: [LocalCluster.binary(), "--help"]).out
         let groups = help.matches(of: /\n([A-Z]+) SUBCOMMANDS:/).map(\.1)
-        #expect(groups == ["CLUSTER", "PAYMENT", "SETTLEMENT", "OVERSIGHT", "TESTING", "SIMULATOR"])
+        #expect(groups == ["PAYMENT", "SETTLEMENT", "OVERSIGHT", "OPERATION", "TESTING"])
+        for command in root.children {
+            #expect(command.children.count(where: \.shouldDisplay) <= 13, "\(command.name)")
+        }
+    }
+
+    @Test func theHelpBeginsWithTheUsesOfTheReadme() throws {
+        let readme = try String(contentsOfFile: "\(CommandHelp.repository)/README.md", encoding: .utf8)
+        let uses = root.parts.text.split(separator: "\n").prefix(4).map { $0.prefix { $0 != ":" } }
+        #expect(uses == readme.matches(of: /\n## (.+)/).prefix(4).map(\.1))
+    }
+
+    @Test(arguments: ["Sources", "cluster", "scripts", "docs", "README.md", "Tests/Judges"])
+    func everyAdviceNamesACommandThatExists(folder: String) throws {
+        let path = "\(CommandHelp.repository)/\(folder)"
+        let files = [path] + (FileManager.default.subpaths(atPath: path) ?? []).map { "\(path)/\($0)" }
+        let reader = try AdviceReader(root)
+        var count = 0
+        // A stored measurement and the decision about the names quote earlier commands.
+        for file in files where !["capacity-example.json", "0062-surface.md"].contains(where: file.hasSuffix) {
+            guard let text = try? String(contentsOfFile: file, encoding: .utf8) else { continue }
+            let commands = reader.commands(in: text)
+            #expect(commands.filter { !reader.exists($0) } == [], "\(file)")
+            count += commands.count
+        }
+        #expect(count > 5)
+    }
+
+    @Test(arguments: [
+        ("type 'suanpan fault kill \\(node) --for 2s', or --other", true), ("`payment 17-1-20261123-4 --json`", true),
+        ("ExecStart=suanpan backup /files --admin :7391", true), ("suanpan cluster run -- pytest --other", true),
+        ("see 'suanpan cluster \"\n    + \"kill 3'", false), ("run 'cluster \\\n    recover'", false),
+        ("remedy: suanpan load --rate {{ rate }} --duration 3s", false), ("'suanpan upgrade'", false),
+        ("\"$suanpan\" cluster generate alerts", false), ("`window calendar release`", false),
+    ])
+    func adviceIsFoundInEveryForm(text: String, exists: Bool) throws {
+        let reader = try AdviceReader(root)
+        #expect(reader.commands(in: text).map(reader.exists) == [exists])
     }
 
     @Test func everyHelpEndsWithAnExampleOfItsCommand() {
@@ -31,7 +68,7 @@ struct HelpTests {
         // These serve until they are stopped, or their output is a screen, a document, or another program's.
         let exempt: Set = [
             "node", "gateway run", "gateway card-link run", "backup run", "console", "simulate issuer", "demo",
-            "chaos run --dry-run", "chaos report", "cluster run",
+            "cluster run",
         ]
         #expect(Set(without.map { $0.path.joined(separator: " ") }).subtracting(exempt) == [])
     }

@@ -216,7 +216,7 @@ final class LocalCluster {
     }
 
     func pause(_ target: Target) throws { try mustRun(["fault", "pause", "\(target)"]) }
-    func resume(_ target: Target) throws { try mustRun(["cluster", "unpause", "\(target)"]) }
+    func heal() throws { try mustRun(["fault", "heal"]) }
     func restart(_ target: Target) throws { try mustRun(["cluster", "restart", "\(target)"]) }
     func down() throws { try mustRun(["cluster", "down"]) }
 

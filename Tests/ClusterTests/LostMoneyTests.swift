@@ -18,7 +18,7 @@ extension RealProcesses {
         let certificate = "\(cluster.path)/certificates/participant-\(agent).pem"
         try FileManager.default.moveItem(atPath: certificate, toPath: "\(cluster.root)/agent.pem")
         let recovered = try cluster.mustRun(["admin", "recover", "--accept-loss"])
-        #expect(recovered.error.contains("resume-payments"), "\(recovered)")
+        #expect(recovered.error.contains("admin reopen"), "\(recovered)")
         let status = try cluster.run("cluster", "status")
         #expect(status.code == 5 && status.out.contains("withdrawals") && status.out.contains("second"), "\(status)")
         try cluster.restart(.node(1))

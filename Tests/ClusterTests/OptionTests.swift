@@ -41,9 +41,9 @@ struct OptionTests {
             (["run", file, "--only", "3"], "--only '3'", 64),
             (["run", "--count", "0"], "1 to 10000", 64),
             (["run", "--profile", "wild"], "minority", 64),
-            (["preview", "--for", "1s"], "10s to 1h", 64),
+            (["run", "--dry-run", "--for", "1s"], "10s to 1h", 64),
             (["run", file, "--dir", workspace, "--out", "\(place.path)/run"], "there is no cluster", 69),
-            (["check", place.path], "there is no run", 78),
+            (["report", place.path], "there is no run", 78),
         ]
         for (arguments, says, code) in mistakes {
             let outcome = try run(["chaos"] + arguments)
@@ -67,7 +67,7 @@ struct OptionTests {
                 outcome.code == (arguments[0] == "--compare" ? 78 : 64) && outcome.error.contains(says), "\(outcome)")
         }
         for (arguments, says) in [
-            (["--rate", "max", "--rate", "5"], "not both"), (["--in-flight", "1"], "goes with --rate max"),
+            (["--rate", "most"], "max, or steps"), (["--in-flight", "1"], "goes with --rate max"),
             (["--rate", "max", "--per-shard", "0"], "give 1 to 1000000"),
             (["--rate", "max", "--per-connection", "0"], "give 1 to 1000000"),
             (["--warm-up", "30s"], "shorter than the load"), (["--batch", "8193"], "1 to 8192"),

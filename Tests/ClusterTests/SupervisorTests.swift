@@ -76,7 +76,7 @@ extension RealProcesses {
         }
         #expect(try restarts.map { try $0.wait().code } == [0, 0, 0])
 
-        let faults = ["kill", "pause", "power-off"].map { ["cluster", $0, "2", "--for", "300ms"] }
+        let faults = ["kill", "pause", "power-off"].map { ["fault", $0, "2", "--for", "300ms"] }
         #expect(try codes(faults + [["fault", "heal"]]) == [0, 0, 0, 0])
         try cluster.awaitHealth("healthy: ", code: 0)
         #expect(try codes([["cluster", "down"], ["cluster", "down"]]) == [0, 0])

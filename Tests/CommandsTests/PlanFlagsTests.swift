@@ -38,7 +38,7 @@ struct PlanFlagsTests {
         ("--years 1.5", "give 1 to 5"), ("--survive war", "'city+machine'"),
         ("--machine ram=8G", "cores=…,disk=…,memory=…,network=…,price=…"),
         ("--machine memory=8", "a size such as 64G or 16T"),
-        ("--https 101%", "give 0% to 100%"), ("--retained-days 31", "give 1d to 30d"),
+        ("--https 101%", "give 0% to 100%"), ("--retained-days 31", "give 1 to 30"),
     ])
     func mistakesSayWhatIsAllowed(line: String, says: String) throws {
         let error = try #require(throws: (any Error).self) { try read(line) }

@@ -110,7 +110,7 @@ struct PageTests {
         faulty.faults = [try .kill(of: 1, number: 1, text: name)]
         state.update(faulty)
         var all = sections(state)
-        #expect(all["map"]?.contains("data-target='site:&lt;script&gt;&#39;&amp;'") == true)
+        #expect(all["map"]?.contains("data-target='city:&lt;script&gt;&#39;&amp;'") == true)
         state.fail(name)
         all.merge(sections(state)) { $0 + $1 }
         for (name, html) in all {

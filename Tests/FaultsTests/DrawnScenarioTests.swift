@@ -56,14 +56,14 @@ struct DrawnScenarioTests {
         // Several nodes, or all of them, are more than one victim.
         let single = targets.filter { target in
             switch target {
-            case .node, .site, .machine, .busiest, .leader: true
+            case .node, .city, .dataCentre, .machine, .busiest, .leader: true
             case .list, .all, .follower, .random: false
             }
         }
         return Set(single.map(\.description))
     }
 
-    @Test(arguments: [Scenario.Profile.minority, .site, .disk])
+    @Test(arguments: [Scenario.Profile.minority, .city, .disk])
     func neverTwoVictimsAtOneTime(profile: Scenario.Profile) {
         for seed in 1...1_000 {
             let scenario = Self.drawn(UInt64(seed), profile, nodes: seed % 2 == 0 ? 3 : 6)
@@ -153,7 +153,7 @@ extension DrawnScenarioTests {
         #expect(scenario.cluster == nil && scenario.windows == nil && scenario.steps.isEmpty == (profile == .disk))
         for step in scenario.steps {
             guard case .kill(let target) = step.fault else { return #expect(step.fault.kind == .kill) }
-            #expect(target.description.wholeMatch(of: /[259,]+|all|leader:busiest|site:(Xian|Wuhan|Jinan)/) != nil)
+            #expect(target.description.wholeMatch(of: /[259,]+|all|leader:busiest|city:(Xian|Wuhan|Jinan)/) != nil)
         }
     }
 }

@@ -9,7 +9,7 @@ struct FaultJSONTests {
         (#"{"kill":"3"}"#, .kill(.node(NodeID(3)))),
         (#"{"kill": 3}"#, .kill(.node(NodeID(3)))),
         (#"{"pause":["3","4"]}"#, .pause(.list([NodeID(3), NodeID(4)]))),
-        (#"{"power-off":"city:Shenzhen"}"#, .powerOff(.site("Shenzhen"))),
+        (#"{"power-off":"city:Shenzhen"}"#, .powerOff(.city("Shenzhen"))),
         (
             #"{"partition":{"from":"1","to":"2"}}"#,
             .partition(.between(.node(NodeID(1)), .node(NodeID(2)), isOneWay: false))
@@ -19,7 +19,7 @@ struct FaultJSONTests {
         (#"{"slow":{"node":"2","delay":"200s"}}"#, .slow(.around(.node(NodeID(2))), .init(delayMilliseconds: 200_000))),
         (#"{"disk":{"node":"4","full":true}}"#, .disk(.node(NodeID(4)), .full)),
         (#"{"disk":{"node":"4","stall":"1s"}}"#, .disk(.node(NodeID(4)), .stall)),
-        (#"{"clock":{"node":"2","jump":"-500ms"}}"#, .clock(.node(NodeID(2)), milliseconds: -500)),
+        (#"{"clock":{"node":"2","behind":"500ms"}}"#, .clock(.node(NodeID(2)), milliseconds: -500)),
         (#"{"add-node":{"city":"Wuhan","count":2}}"#, .addNode(cities: ["Wuhan", "Wuhan"], rebalance: true)),
         (#"{"decommission":"3"}"#, .decommission(.node(NodeID(3)))),
         (#"{"rebalance":"all"}"#, .rebalance),

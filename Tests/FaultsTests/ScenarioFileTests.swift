@@ -57,15 +57,15 @@ struct ScenarioFileTests {
         func node(_ number: UInt32) -> Target { .node(NodeID(number)) }
         let expected: [(Double, Fault, Double)] = [
             (5, .kill(.busiest), 0.8), (7, .pause(.list([NodeID(3), NodeID(4)])), 120),
-            (0, .powerOff(.site("Shenzhen")), 10), (20, .partition(.around(node(3))), 1),
-            (30, .partition(.between(.site("Beijing"), node(5), isOneWay: true)), 1),
+            (0, .powerOff(.city("Shenzhen")), 10), (20, .partition(.around(node(3))), 1),
+            (30, .partition(.between(.city("Beijing"), node(5), isOneWay: true)), 1),
             (40, .partition(.clients(.all)), 1),
             (50, .partition(.ring), 1),
             (60, .slow(.around(node(2)), Fault.Pace(delayMilliseconds: 50, bytesPerSecond: 2_000_000)), 1),
             (70, .reset(.between(node(1), node(2), isOneWay: false)), 1), (80, .disk(node(4), .stall), 0.8),
             (90, .disk(node(4), .slow(milliseconds: 20)), 1), (100, .disk(node(4), .full), 1),
             (110, .disk(node(4), .failSync(3)), 1), (150, .clock(node(2), milliseconds: 3_000), 1),
-            (160, .clock(node(2), milliseconds: -500), 1), (170, .restart(.all), 0), (180, .wipe(.site("6")), 1),
+            (160, .clock(node(2), milliseconds: -500), 1), (170, .restart(.all), 0), (180, .wipe(.dataCentre("6")), 1),
         ]
         #expect(scenario.steps.map(\.number) == Array(1...expected.count))
         for (step, (at, fault, seconds)) in zip(scenario.steps, expected) {
@@ -164,7 +164,7 @@ struct ScenarioFileTests {
                 .decommission(.list([NodeID(1), NodeID(11)])),
             ])
         #expect(scenario.steps.prefix(4).allSatisfy { $0.seconds == 0 })
-        #expect(scenario.cluster?.nodes(at: "Beijing", adding: scenario.addedCities).map(\.rawValue) == [1, 2, 7])
+        #expect(scenario.cluster?.nodes(inCity: "Beijing", adding: scenario.addedCities).map(\.rawValue) == [1, 2, 7])
         #expect(scenario.limits[.addNode] == Scenario.Limit(outage: 0.3))
         #expect(try read(scenario.yaml) == scenario)
     }
@@ -202,8 +202,12 @@ struct ScenarioFileTests {
         ("{at: 5s, kill: ▸7, for: 2s}", "no node 7", "1 to 6"),
         ("{at: 5s, kill: ▸[1, 7], for: 2s}", "no node 7", "1 to 6"),
         ("{at: 5s, kill: ▸leader:13, for: 2s}", "no shard 13", "1 to 12"),
-        ("{at: 5s, power-off: ▸city:Paris, for: 2s}", "no site 'Paris'", "Beijing-A, Beijing-B"),
-        ("{at: 5s, power-off: ▸data-centre:7, for: 2s}", "no site '7'", "Shenzhen-B"),
+        ("{at: 5s, power-off: ▸city:Paris, for: 2s}", "no city 'Paris'", "Beijing, Shanghai"),
+        ("{at: 5s, power-off: ▸city:Beijing-A, for: 2s}", "no city 'Beijing-A'", "Beijing, Shanghai"),
+        ("{at: 5s, power-off: ▸site:Beijing, for: 2s}", "is no target", "city:NAME"),
+        ("{at: 5s, ▸gateway: 1, for: 2s}", "no fault 'gateway'", "kill: gateway:NUMBER"),
+        ("{at: 5s, kill: 1, ▸duration: 2s}", "no fault 'duration'", "'for'"),
+        ("{at: 5s, power-off: ▸data-centre:7, for: 2s}", "no data centre '7'", "Shenzhen-B"),
         // Times
         ("{at: ▸5, kill: 3, for: 2s}", "at is '5'", "unit"),
         ("{at: ▸-5s, kill: 3, for: 2s}", "at is '-5s'", "above zero"),
@@ -259,14 +263,15 @@ struct ScenarioFileTests {
         ("delay-response: ▸{count: 1}", "has no 'delay'", "delay"),
         ("pause: ▸gateway:2", "no gateway 2", "1 to 1"),
         ("slow: {node: 3, delay: ▸200s}", "64 MiB", "give at most"),
-        ("slow: {node: 3, rate: ▸100}", "rate is '100'", "500KB"),
+        ("slow: {node: 3, bandwidth: ▸100}", "bandwidth is '100'", "500KB"),
         ("slow: ▸{node: 3}", "how slow", "delay: 50ms"),
         ("disk: ▸{node: 3}", "has 0", "stall: 800ms"),
         ("disk: ▸{node: 3, slow: 20ms, full: true}", "has 2", "stall: 800ms"),
         ("disk: {node: 3, full: ▸false}", "not full", "true"),
-        ("bank: ▸some", "bank is 'some'", "participant's id"),
-        ("clock: {node: 3, jump: ▸3s}", "jump is '3s'", "+3s"),
-        ("clock: {node: 3, jump: ▸+3}", "jump is '+3'", "+3s"),
+        ("kill: ▸bank:some", "'bank:some' is no target", "bank:ID"),
+        ("pause: ▸bank:17", "'bank:17' is no target", "a pause gateway:NUMBER"),
+        ("clock: ▸{node: 3, ahead: 3s, behind: 1s}", "no skew, or two", "ahead: 3s"),
+        ("clock: {node: 3, ahead: ▸3}", "the skew is '3'", "unit"),
     ]
 
     @Test(arguments: wrongFaults)
@@ -296,6 +301,12 @@ struct ScenarioFileTests {
         #expect(try overload.load.isOverload && read(overload.yaml) == overload)
     }
 
+    @Test func theSpellingOfEarlierBuildsIsRead() throws {
+        let old = "cluster: {sites: 3x1}\nload: {warmUp: 1s}\nfaults: [{at: 5s, powerOff: 1}]"
+        let new = "cluster: {cities: 3}\nload: {warm-up: 1s}\nfaults: [{at: 5s, power-off: 1}]"
+        #expect(try read("version: 1\nname: a\n" + old) == read("version: 1\nname: a\n" + new))
+    }
+
     private static let wrongTops = [
         ("name: a\nload: {rate: ▸0%}\nfaults: []", "rate is '0%'", "1%"),
         ("name: a\nexpect: {availability: ▸0.99}\nfaults: []", "availability is '0.99'", "99.9%"),
@@ -303,7 +314,8 @@ struct ScenarioFileTests {
         ("name: a\nfaults: [{at: 5s, kill: 1, every: ▸1s, times: 3}]", "has not ended", "shorter"),
         ("name: a\ncluster: {}\nfaults: [{at: 5s, kill: ▸follower:13}]", "no shard 13", "1 to 12"),
         ("name: ▸my/test\nfaults: []", "name is 'my/test'", "hyphens"),
-        ("name: a\ncluster: {cities: ▸3, shards: 6}\nfaults: []", "sites is '3'", "3x2"),
+        ("name: a\ncluster: {cities: ▸9, shards: 6}\nfaults: []", "cities is '9'", "3x2"),
+        ("name: a\nload: {warm-up: 1s, ▸warmUp: 2s}\nfaults: []", "'warm-up' twice", "keep one"),
         ("name: a\ncluster: {latency: ▸101ms}\nfaults: []", "latency is too long", "100ms"),
         ("name: a\ncluster: ▸{nodes: 5, cities: 3x2}\nfaults: []", "6 data centres", "add nodes"),
         ("name: a\ncluster: ▸{nodes: 3, replicas: 5}\nfaults: []", "5 replicas on 3 nodes", "odd number"),

@@ -59,7 +59,7 @@ begin() {
     end_all
     rm -rf "$files" "$work/data"
     "$suanpan" cluster up "$@" --detach >/dev/null
-    for kind in prometheus alerts grafana; do "$suanpan" cluster generate "$kind" --out "$files"; done
+    "$suanpan" cluster generate monitoring --out "$files"
     # Prometheus scrapes every second, so that the test need not wait for it.
     sed -i 's/_interval: 5s/_interval: 1s/' "$files/prometheus.yml"
     echo "  - {job_name: clients, static_configs: [{targets: ['$backup_address', '$export_address']}]}" \

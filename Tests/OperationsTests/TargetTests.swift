@@ -11,19 +11,25 @@ import Testing
 struct TargetTests {
     @Test func forms() {
         let targets: [String: Target] = [
-            "3": .node(NodeID(3)), "3,1": .list([NodeID(3), NodeID(1)]), "all": .all, "city:Beijing": .site("Beijing"),
+            "3": .node(NodeID(3)), "3,1": .list([NodeID(3), NodeID(1)]), "all": .all, "city:Beijing": .city("Beijing"),
             "leader:7": .leader(ShardID(7)), "leader:directory": .leader(.directory), "leader:busiest": .busiest,
         ]
         for (text, target) in targets {
             #expect(Target(text) == target)
             #expect(target.description == text)
         }
-        for text in ["", "0", "-1", "site:", "leader:", "leader:x", "everything", "3,", "3,x"] {
+        for text in [
+            "", "0", "-1", "city:", "data-centre:", "site:Beijing", "leader:", "leader:x", "everything", "3,", "3,x",
+        ] {
             #expect(Target(text) == nil, "\(text)")
         }
     }
 
-    @Test func sites() throws {
+    @Test func aStoredFaultKeepsItsKeys() {
+        #expect(JSON.text(Fault.powerOff(.city("Wuhan"))).hasPrefix(#"{"powerOff":{"_0":{"site":{"_0":"Wuhan"}}}}"#))
+    }
+
+    @Test func places() throws {
         let topology = try TopologyPlan(nodes: 6, shards: 2, replicas: 3, sites: "3x2")
             .complete(cluster: ClusterID(high: 1, low: 1), base: 7_400)
         let status = ClusterStatus.of(topology, processes: [:], replies: [:])

@@ -1,4 +1,4 @@
-# Made by 'suanpan cluster generate alerts' for Suanpan <%version%> and cluster <%cluster%>.
+# Made by 'suanpan cluster generate monitoring' for Suanpan <%version%> and cluster <%cluster%>.
 # <%! The comment above each alert goes into docs/reference/metrics.md. %>
 groups:
   - name: suanpan-availability
@@ -341,7 +341,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Some nodes run Suanpan {{ $labels.version }}. These alerts are for <%version%>."
-          remedy: "Bring all nodes to one version, delete alerts.yml, and run: suanpan cluster generate alerts<%dir%>"
+          remedy: "Bring all nodes to one version, and renew alerts.yml: suanpan cluster generate monitoring<%dir%>"
           runbook: "docs/reference/metrics.md#alerts"
       # scraping a gateway fails
       - alert: SuanpanGatewayDown

@@ -1,4 +1,4 @@
-# Made by 'suanpan cluster generate prometheus'. 'suanpan cluster generate alerts' makes alerts.yml.
+# Made by 'suanpan cluster generate monitoring', as is alerts.yml.
 global:
   scrape_interval: 5s
   evaluation_interval: 5s

@@ -25,9 +25,8 @@ package enum Program {
         TLSContext.keepLibraryAtExit()
         do {
             let arguments = Array(CommandLine.arguments.dropFirst())
-            try CommandNames.check(arguments)
             try refuseNegativeNumbers(arguments)
-            var command = try Suanpan.parseAsRoot()
+            var command = try CommandNames.parse(arguments)
             if let command = command as? any AsyncParsableCommand { run(command) }
             // The node has its own threads, and blocks signals before it starts any. So it must not be a task.
             try command.run()

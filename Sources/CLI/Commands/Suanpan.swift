@@ -14,6 +14,11 @@ struct Suanpan: ParsableCommand {
         commandName: "suanpan",
         abstract: "Run, load, fault-test and audit a payment-clearing cluster.",
         discussion: """
+            Launch a cluster:       suanpan cluster up --detach
+            Break it:               suanpan chaos run leader-killed-under-load
+            Plan capacity:          suanpan plan --peak 200000
+            Test your own program:  suanpan cluster run -- pytest
+
             Commands print their result as JSON with --json. Durations have a unit: 200ms, 5s, 2m, 1h.
 
             An error has a code, as in [noCluster]. With --json, it is a line of JSON on standard error.
@@ -28,27 +33,23 @@ struct Suanpan: ParsableCommand {
               suanpan pay --debtor 17 --creditor 2 --amount 52.00 --currency CNY
             """,
         version: "suanpan \(Suanpan.version) (commit \(Suanpan.commit), cluster version \(ClusterVersion.highest))",
-        subcommands: [DemoCommand.self],
+        subcommands: [
+            DemoCommand.self, ClusterCommand.self, PayCommand.self, LoadCommand.self, ConsoleCommand.self,
+            FaultCommand.self, ChaosCommand.self, PlanCommand.self,
+        ],
         groupedSubcommands: [
-            CommandGroup(
-                name: "Cluster",
-                subcommands: [
-                    ClusterCommand.self, NodeCommand.self, GatewayCommand.self, BackupCommand.self, ConsoleCommand.self,
-                ]),
             CommandGroup(
                 name: "Payment",
                 subcommands: [
-                    PayCommand.self, PaymentCommand.self, QRCommand.self, AgreementCommand.self,
-                    ExchangeCommand.self, ParticipantsCommand.self,
+                    PaymentCommand.self, QRCommand.self, AgreementCommand.self, ExchangeCommand.self,
+                    ParticipantsCommand.self,
                 ]),
             CommandGroup(name: "Settlement", subcommands: [WindowCommand.self, SettleCommand.self]),
-            CommandGroup(name: "Oversight", subcommands: [OversightCommand.self]),
+            CommandGroup(name: "Oversight", subcommands: [AuditCommand.self, OversightCommand.self]),
             CommandGroup(
-                name: "Testing",
-                subcommands: [
-                    LoadCommand.self, ChaosCommand.self, BenchCommand.self, PlanCommand.self, AuditCommand.self,
-                ]),
-            CommandGroup(name: "Simulator", subcommands: [SimulateCommand.self]),
+                name: "Operation",
+                subcommands: [AdminCommand.self, NodeCommand.self, GatewayCommand.self, BackupCommand.self]),
+            CommandGroup(name: "Testing", subcommands: [BenchCommand.self, SimulateCommand.self]),
         ])
 }
 

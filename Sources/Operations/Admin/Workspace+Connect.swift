@@ -93,6 +93,6 @@ extension Certificates {
         }
         throw Failure(
             .nodeUnreachable,
-            "no seed has sent the map of cluster \(cluster): give the port of a node" + errors.joined())
+            "no address has sent the map of cluster \(cluster): give the port of a node" + errors.joined())
     }
 }

@@ -28,7 +28,7 @@ extension TopologyPlan {
         guard nodes >= grid.count else {
             throw Failure.usage(
                 "--cities \(grid) has \(grid.count) data centres but there are only \(nodes) nodes: "
-                    + "give every data centre a node, or fewer sites")
+                    + "give every data centre a node, or choose fewer")
         }
         guard replicas <= nodes else {
             throw Failure.usage(

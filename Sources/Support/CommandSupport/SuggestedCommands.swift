@@ -25,8 +25,8 @@ extension String {
 
     private static func lacksWorkspace(_ command: Substring) -> Bool {
         let groups = [
-            "agreement", "audit", "backup", "cluster", "console", "exchange", "gateway", "load", "oversight",
-            "participants", "pay", "payment", "qr", "settle", "simulate", "window",
+            "admin", "agreement", "audit", "backup", "cluster", "console", "exchange", "fault", "gateway", "load",
+            "oversight", "participants", "pay", "payment", "qr", "settle", "simulate", "window",
         ]
         let exceptions = [" cluster list ", " cluster create ", " --help ", " -h ", " --dir ", " --dir="]
         let words = "\(command) "

@@ -4,7 +4,7 @@ import SuanpanClearingModel
 /// data centres each.
 package struct SiteGrid: Hashable, Sendable, CustomStringConvertible {
     /// The syntax of a grid, as error messages explain it.
-    package static let form = "give cities x data centres, as in 3x2; there are \(cityNames.count) cities"
+    package static let form = "give 1 to \(cityNames.count) cities, or cities x data centres in each, as in 3x2"
 
     /// The names that the cities of a grid get, in this order.
     package static let cityNames = [
@@ -14,9 +14,10 @@ package struct SiteGrid: Hashable, Sendable, CustomStringConvertible {
     let cities: Int
     private let dataCentres: Int
 
-    /// Reads a text such as `3x2`. A city has at most 26 data centres, because letters distinguish them.
+    /// Reads a text such as `3` or `3x2`. A city has at most 26 data centres, because letters distinguish them.
     package init?(_ text: String) {
-        let numbers = text.lowercased().split(separator: "x", omittingEmptySubsequences: false).map { Int($0) ?? 0 }
+        var numbers = text.lowercased().split(separator: "x", omittingEmptySubsequences: false).map { Int($0) ?? 0 }
+        if numbers.count == 1 { numbers.append(1) }
         guard numbers.count == 2, (1...Self.cityNames.count).contains(numbers[0]), (1...26).contains(numbers[1]) else {
             return nil
         }

@@ -54,7 +54,7 @@ extension Scenario {
                 leaving.formUnion(gone)
                 guard awaited.contains(other.number) || step.fault.kind == .decommission else { continue }
                 for (target, nodes) in zip(step.fault.targets, named) {
-                    // A site or a machine means the nodes that are left there.
+                    // A city, data centre or machine means the nodes that are left there.
                     if target.isPlace, !nodes.allSatisfy(gone.contains) { continue }
                     guard let node = nodes.first(where: gone.contains) else { continue }
                     return ("fault \(other.number) has decommissioned node \(node)", "choose other nodes")
@@ -103,7 +103,7 @@ extension Target {
 
     fileprivate var isPlace: Bool {
         switch self {
-        case .site, .machine: true
+        case .city, .dataCentre, .machine: true
         default: false
         }
     }
@@ -113,7 +113,8 @@ extension Target {
         switch self {
         case .node(let node): [node]
         case .list(let nodes): nodes
-        case .site(let name): scenario.cluster?.nodes(at: name, adding: scenario.addedCities)
+        case .city(let name): scenario.cluster?.nodes(inCity: name, adding: scenario.addedCities)
+        case .dataCentre(let name): scenario.cluster?.nodes(inDataCentre: name)
         case .machine(let name): scenario.cluster?.nodes(onMachine: name)
         case .all, .leader, .follower, .busiest, .random: nil
         }

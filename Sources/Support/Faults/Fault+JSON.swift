@@ -19,10 +19,10 @@ extension Fault {
         guard kind != .day else {
             throw value.error("only a scenario has the fault 'day'", "type 'suanpan window calendar open-next' instead")
         }
-        let block = try value.block("the fault", keys: [kind.rawValue])
+        let block = try value.block("the fault", keys: [kind.name])
         // Nobody knows here which nodes exist, and how much traffic the links have.
         let reader = FaultFormat(cluster: nil, rate: 0)
-        self = try reader.fault(kind, try block.required(kind.rawValue))
+        self = try reader.fault(kind, try block.required(kind.name))
         // Whoever may use the console must not run any program of the machine.
         if case .restart(_, _?) = self {
             throw value.error("only a scenario can name a program", "type 'suanpan cluster restart --program' instead")
@@ -31,12 +31,19 @@ extension Fault {
 }
 
 extension Fault.Kind {
+    /// What to write instead of keys that people try.
+    private static let guesses = [
+        "gateway": "kill: gateway:NUMBER", "pause-gateway": "pause: gateway:NUMBER", "bank": "kill: bank:ID",
+        "central-bank": "kill: central-bank", "duration": "for",
+    ]
+
     /// Finds the one key of a block that names a fault.
     ///
     /// - Parameters:
     ///   - others: the keys that may stand beside it.
     ///   - example: a block with a fault. The user sees it if there is none.
     init(of block: YAMLValue, besides others: [String], example: String) throws(ConfigurationError) {
+        let keyed = Self.allCases.filter { $0.key == $0.name }
         var kinds: [Self] = []
         for key in block.keys ?? [] {
             let name = try key.text("a fault")
@@ -44,9 +51,9 @@ extension Fault.Kind {
             if UInt32(name) != nil {
                 throw key.error("'\(name)' has no key", "write several nodes in brackets, as in [3, 4]")
             }
-            guard let kind = Self(rawValue: name) else {
-                let known = Self.allCases.map(\.rawValue)
-                let near = Spelling(name).closest(of: known + others, name: { $0 })
+            guard let kind = keyed.first(where: { $0.key == name.hyphenated }) else {
+                let known = keyed.map(\.key)
+                let near = Self.guesses[name.hyphenated] ?? Spelling(name).closest(of: known + others, name: { $0 })
                 throw key.error(
                     "there is no fault '\(name)'",
                     near.map { "did you mean '\($0)'?" } ?? "known faults: \(known.joined(separator: ", "))")

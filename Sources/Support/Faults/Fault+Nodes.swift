@@ -37,7 +37,7 @@ extension Target {
         switch self {
         case .node(let node): [node]
         case .list(let nodes): nodes
-        case .all, .site, .machine, .leader, .follower, .busiest, .random: []
+        case .all, .city, .dataCentre, .machine, .leader, .follower, .busiest, .random: []
         }
     }
 }

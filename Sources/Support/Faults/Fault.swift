@@ -1,4 +1,5 @@
 import SuanpanClearingModel
+import SuanpanText
 
 /// One fault, as a scenario, a command or a button injects it. The catalogue is in docs/reference/scenarios.md.
 ///
@@ -89,12 +90,24 @@ package enum Fault: Codable, Hashable, Sendable {
         case failSync(Int)
     }
 
-    /// The name in scenarios, commands and reports.
+    /// The raw value is the name in stored results and other JSON. People read and write `name`.
     package enum Kind: String, CaseIterable, Codable, CodingKeyRepresentable, Sendable {
         case kill, pause, powerOff, partition, slow, reset, disk, clock, restart, wipe, bank, centralBank, gateway, day
         case pauseGateway, loseResponse, delayResponse, repeatEvents, refuseRequest
         case addNode = "add-node"
         case decommission, rebalance, recover, upgrade
+
+        /// The name in scenarios, commands and reports, as in `power-off` or `kill gateway`.
+        package var name: String {
+            switch self {
+            case .bank, .centralBank, .gateway: "kill \(rawValue.hyphenated)"
+            case .pauseGateway: "pause gateway"
+            default: rawValue.hyphenated
+            }
+        }
+
+        /// The key of a step with this fault. If `name` has a second word, the step's target says it.
+        var key: String { String(name.prefix { $0 != " " }) }
 
         /// What the fault breaks. Two faults of the same part and the same nodes contradict each other.
         package var part: Part {

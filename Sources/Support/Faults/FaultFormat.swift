@@ -11,10 +11,10 @@ struct FaultFormat {
     private static let units: [(name: String, bytes: UInt64)] = [("MB", 1_000_000), ("KB", 1_000), ("B", 1)]
 
     private static let linkKeys = ["node", "from", "to", "one-way"]
-    private static let paceKeys = ["delay", "rate"]
+    private static let paceKeys = ["delay", "bandwidth"]
     private static let diskKeys = ["node", "stall", "slow", "full", "fail-write", "fail-sync"]
 
-    /// Says which nodes, sites and shards exist. `nil` = this is known only when the scenario runs.
+    /// Says which nodes, cities and shards exist. `nil` = this is known only when the scenario runs.
     let cluster: Scenario.Cluster?
     /// Payments per second.
     let rate: Int
@@ -22,6 +22,7 @@ struct FaultFormat {
     var added: [String] = []
 
     func fault(_ kind: Fault.Kind, _ value: YAMLValue) throws(ConfigurationError) -> Fault {
+        if let text = try? value.text("the target"), let fault = Fault(kind, service: text) { return fault }
         switch kind {
         case .kill: return .kill(try target(value))
         case .pause: return .pause(try target(value))
@@ -36,16 +37,8 @@ struct FaultFormat {
         case .slow: return .slow(try links(value, kind, moreKeys: Self.paceKeys), try pace(value))
         case .disk: return try disk(value)
         case .clock: return try clock(value)
-        case .bank:
-            let text = try value.text("bank")
-            if let number = UInt32(text), number > 0 { return .bank(ParticipantID(number)) }
-            guard text == "all" else { throw value.error("bank is '\(text)'", "give a participant's id, or all") }
-            return .bank(nil)
-        case .centralBank:
-            _ = try value.choice("centralBank", of: ["down"])
-            return .centralBank
-        case .gateway: return .gateway(try value.number("gateway", in: Scenario.Gateways.numbers))
-        case .pauseGateway: return .pauseGateway(try value.number("pauseGateway", in: Scenario.Gateways.numbers))
+        case .bank, .centralBank, .gateway, .pauseGateway:
+            preconditionFailure("a step names '\(kind.name)' by its target, and not by a key")
         case .loseResponse: return .insideGateways(GatewayFault(.loseResponse, count: try count(value)))
         case .repeatEvents: return .insideGateways(GatewayFault(.repeatEvents, count: try count(value)))
         case .delayResponse:
@@ -103,10 +96,12 @@ struct FaultFormat {
         switch target {
         case .node(let node): try check([node], value, cluster)
         case .list(let nodes): try check(nodes, value, cluster)
-        case .site(let name) where cluster.nodes(at: name, adding: added).isEmpty:
-            let cities = Set(added).subtracting(cluster.places.map(\.city)).sorted()
-            let known = (cluster.dataCentres + cities).joined(separator: ", ")
-            throw value.error("the cluster has no site '\(name)'", "its sites are \(known)")
+        case .city(let name) where cluster.nodes(inCity: name, adding: added).isEmpty:
+            let known = Set(cluster.places.map(\.city) + added).sorted().joined(separator: ", ")
+            throw value.error("the cluster has no city '\(name)'", "its cities are \(known)")
+        case .dataCentre(let name) where cluster.nodes(inDataCentre: name).isEmpty:
+            let known = cluster.dataCentres.joined(separator: ", ")
+            throw value.error("the cluster has no data centre '\(name)'", "its data centres are \(known)")
         case .machine(let name) where cluster.nodes(onMachine: name).isEmpty:
             throw value.error(
                 "the cluster has no machine '\(name)'", "with 'nodes-per-machine', its machines are m1, m2 and so on")
@@ -115,7 +110,7 @@ struct FaultFormat {
             throw value.error("the cluster has no shard \(shard)", "its shards are 1 to \(cluster.shards)")
         case .follower where cluster.replicas == 1:
             throw value.error("a shard with one replica has no follower", "give the cluster 'replicas: 3'")
-        case .all, .site, .machine, .leader, .follower, .busiest, .random: break
+        case .all, .city, .dataCentre, .machine, .leader, .follower, .busiest, .random: break
         }
         return target
     }
@@ -146,13 +141,13 @@ struct FaultFormat {
 
     // MARK: - Links
 
-    /// `3`, `ring`, `{from: 1, to: 2, oneWay: true}` or `{clients: 3}`. `{node: 3}` is the same as `3`, for faults that
+    /// `3`, `ring`, `{from: 1, to: 2, one-way: true}` or `{clients: 3}`. `{node: 3}` is the same as `3`, for faults that
     /// need more keys.
     private func links(
         _ value: YAMLValue, _ kind: Fault.Kind, moreKeys: [String] = []
     ) throws(ConfigurationError) -> Fault.Links {
         guard value.keys != nil else { return try around(value) }
-        let block = try value.block("'\(kind.rawValue)'", keys: Self.linkKeys + moreKeys)
+        let block = try value.block("'\(kind.name)'", keys: Self.linkKeys + moreKeys)
         let forms = ["node", "from", "clients"].filter { block[$0] != nil }
         let isPair = forms == ["from"]
         guard forms.count == 1, isPair || (block["to"] == nil && block["one-way"] == nil) else {
@@ -193,9 +188,9 @@ struct FaultFormat {
                     "at this rate of the load, give at most \(Int(most * 1_000))ms")
             }
         }
-        if let rate = block["rate"] { pace.bytesPerSecond = try bytes(rate) }
+        if let bandwidth = block["bandwidth"] { pace.bytesPerSecond = try bytes(bandwidth) }
         guard pace != Fault.Pace() else {
-            throw value.error("'slow' does not say how slow", "add 'delay: 50ms', or 'bandwidth: 500KB' for the bandwidth")
+            throw value.error("'slow' does not say how slow", "add 'delay: 50ms' or 'bandwidth: 500KB'")
         }
         return pace
     }
@@ -208,11 +203,11 @@ struct FaultFormat {
     }
 
     private func bytes(_ value: YAMLValue) throws(ConfigurationError) -> UInt64 {
-        let text = try value.text("rate")
+        let text = try value.text("bandwidth")
         guard let unit = Self.units.first(where: { text.hasSuffix($0.name) }),
             let count = UInt64(text.dropLast(unit.name.count)), (1...1 << 40).contains(count)
         else {
-            throw value.error("rate is '\(text)'", "give bytes per second with a unit, as in 500KB or 2MB")
+            throw value.error("bandwidth is '\(text)'", "give bytes per second with a unit, as in 500KB or 2MB")
         }
         return count * unit.bytes
     }
@@ -241,17 +236,13 @@ struct FaultFormat {
     }
 
     private func clock(_ value: YAMLValue) throws(ConfigurationError) -> Fault {
-        let block = try value.block("'clock'", keys: ["node", "jump"])
+        let block = try value.block("'clock'", keys: ["node", "ahead", "behind"])
         let node = try target(try block.required("node"))
-        let jump = try block.required("jump")
-        let text = try jump.text("jump")
-        let sign = text.prefix { $0 == "+" || $0 == "-" }
-        let seconds = Double(seconds: String(text.dropFirst(sign.count))) ?? 0
-        let milliseconds = Int64((seconds * 1_000).rounded())
-        guard milliseconds > 0, sign.count == 1 else {
-            throw jump.error("jump is '\(text)'", "give a time with its sign and unit, as in +3s or -500ms")
+        guard let skew = block["ahead"] ?? block["behind"], block["ahead"] == nil || block["behind"] == nil else {
+            throw value.error("'clock' has no skew, or two", "give 'ahead: 3s' or 'behind: 3s'")
         }
-        return .clock(node, milliseconds: sign == "-" ? -milliseconds : milliseconds)
+        let milliseconds = Int64((try skew.seconds("the skew") * 1_000).rounded())
+        return .clock(node, milliseconds: block["ahead"] == nil ? -milliseconds : milliseconds)
     }
 
     /// Reads a delay of at most an hour.
@@ -267,7 +258,7 @@ struct FaultFormat {
 extension FaultFormat {
     /// The keys of a step that say what happens, and for how long.
     static func fields(of fault: Fault, seconds: Double) -> [Node.Field] {
-        let name = fault.kind.rawValue
+        let name = fault.kind.key
         let end = Node.Field("for", seconds.timeText)
         switch fault {
         case .kill(let target), .pause(let target), .powerOff(let target), .wipe(let target):
@@ -285,7 +276,7 @@ extension FaultFormat {
             return [.init(name, fields[0].key == "node" ? fields[0].value! : Node(line: fields)), end]
         case .slow(let links, let pace):
             let delay = pace.delayMilliseconds > 0 ? time(pace.delayMilliseconds) : nil
-            let more = [Node.Field("delay", delay), .init("rate", pace.bytesPerSecond.map(size))]
+            let more = [Node.Field("delay", delay), .init("bandwidth", pace.bytesPerSecond.map(size))]
             return [.init(name, Node(line: fields(of: links) + more)), end]
         case .disk(let target, let disk):
             let what: Node.Field =
@@ -298,11 +289,11 @@ extension FaultFormat {
                 }
             return [.init(name, Node(line: [.init("node", node(target)), what]))] + (disk == .stall ? [] : [end])
         case .clock(let target, let milliseconds):
-            let jump = (milliseconds < 0 ? "-" : "+") + time(milliseconds.magnitude)
-            return [.init(name, Node(line: [.init("node", node(target)), .init("jump", jump)])), end]
-        case .bank(let bank): return [.init(name, bank?.description ?? "all"), end]
-        case .centralBank: return [.init(name, "down"), end]
-        case .gateway(let number), .pauseGateway(let number): return [.init(name, number), end]
+            let skew = Node.Field(milliseconds < 0 ? "behind" : "ahead", time(milliseconds.magnitude))
+            return [.init(name, Node(line: [.init("node", node(target)), skew])), end]
+        case .bank(let bank): return [.init(name, bank.map { "bank:\($0)" } ?? "banks"), end]
+        case .centralBank: return [.init(name, "central-bank"), end]
+        case .gateway(let number), .pauseGateway(let number): return [.init(name, "gateway:\(number)"), end]
         case .insideGateways(let fault):
             let count = fault.count?.description ?? "all"
             if case .refuseRequest(let status) = fault.effect {

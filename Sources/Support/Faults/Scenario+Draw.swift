@@ -6,7 +6,7 @@ extension Scenario {
         /// Any faults, but of one node at a time.
         case minority
         /// One whole city at a time.
-        case site
+        case city
         /// The disk of one node at a time.
         case disk
         /// Any nodes at any time, so that shards may stop until the faults are over. No disk is lost.
@@ -98,7 +98,7 @@ private struct FaultDraw {
         kinds =
             switch profile {
             case .minority, .all: Self.known
-            case .site: [.kill, .pause, .powerOff, .partition, .slow, .reset]
+            case .city: [.kill, .pause, .powerOff, .partition, .slow, .reset]
             case .disk: [.disk, .wipe]
             }
         kinds = kinds.filter(layout.kinds.contains)
@@ -180,9 +180,9 @@ extension FaultDraw {
             if isAlone, number(in: 0...1) == 0 { return Victim(target: .busiest, nodes: []) }
             let node = pick(nodes)
             return Victim(target: .node(node), nodes: [node])
-        case .site:
+        case .city:
             let city = pick(layout.nodes).city
-            return Victim(target: .site(city), nodes: layout.nodes(in: city))
+            return Victim(target: .city(city), nodes: layout.nodes(in: city))
         case .all:
             var some: [NodeID] = []
             for node in nodes where number(in: 0...1) == 0 { some.append(node) }

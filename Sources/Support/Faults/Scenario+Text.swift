@@ -8,7 +8,7 @@ extension Scenario {
         let comment = words.wrapped(indent: "", columns: 119).map { "# \($0)\n" }
         let shape = cluster.map {
             Node(line: [
-                .init("nodes", $0.nodes), .init("sites", $0.sites), .init("shards", $0.shards),
+                .init("nodes", $0.nodes), .init("cities", $0.sites), .init("shards", $0.shards),
                 .init("replicas", $0.replicas), .init("latency", $0.latency.map { "\($0)ms" }),
                 .init("cpus", $0.cpus), .init("nodes-per-machine", $0.nodesPerMachine), .init("program", $0.program),
             ])
@@ -20,7 +20,7 @@ extension Scenario {
             let times = limits[kind].map {
                 Node(line: [.init("outage", $0.outage?.timeText), .init("recovery", $0.recovery?.timeText)])
             }
-            return Node.Field(kind.rawValue, times)
+            return Node.Field(kind.name, times)
         }
         let expected: [Node.Field] =
             [

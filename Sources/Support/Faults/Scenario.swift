@@ -13,7 +13,7 @@ package struct Scenario: Codable, Hashable, Sendable {
         package var nodes = 6
         /// `nil` = 1.
         package var nodesPerMachine: Int?
-        /// Cities x data centres, as in `3x2`; `nil` = by the number of nodes.
+        /// The key `cities`: cities x data centres, as in `3x2`; `nil` = by the number of nodes.
         package var sites: String?
         package var shards = 12
         package var replicas = 3
@@ -248,17 +248,16 @@ extension Scenario.Cluster {
     /// The names of the data centres, in the order of their numbers.
     var dataCentres: [String] { grid.places(nodes: grid.count).map(\.dataCentre) }
 
-    /// The nodes of `city:NAME`, where NAME is a city, a data centre or the number of a data centre. Empty = there is
-    /// no such site.
+    /// The nodes of `city:NAME`. Empty = there is no such city.
     ///
-    /// - Parameter added: the cities of the nodes that were added since. Only their city names them.
-    package func nodes(at name: String, adding added: [String] = []) -> [NodeID] {
-        let dataCentres = self.dataCentres
-        let number = Int(name) ?? 0
-        let numbered = (1...dataCentres.count).contains(number) ? dataCentres[number - 1] : nil
-        return (places + added.map { (city: $0, dataCentre: $0) }).enumerated().filter { _, place in
-            [place.city.lowercased(), place.dataCentre.lowercased()].contains(name.lowercased())
-                || place.dataCentre == numbered
-        }.map { NodeID(UInt32($0.offset + 1)) }
+    /// - Parameter added: the cities of the nodes that were added since.
+    package func nodes(inCity name: String, adding added: [String]) -> [NodeID] {
+        zip(1..., places.map(\.city) + added).filter { $1.lowercased() == name.lowercased() }.map { NodeID($0.0) }
+    }
+
+    /// The nodes of `data-centre:NAME`, where NAME may be a number. Empty = there is no such data centre.
+    func nodes(inDataCentre name: String) -> [NodeID] {
+        let wanted = zip(1..., dataCentres).first { $0 == Int(name) || $1.lowercased() == name.lowercased() }?.1
+        return zip(1..., places).filter { $1.dataCentre == wanted }.map { NodeID($0.0) }
     }
 }

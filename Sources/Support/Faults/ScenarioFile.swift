@@ -21,7 +21,8 @@ package enum ScenarioFile {
         let top = try YAMLValue.top(
             text, file: file, "the scenario", required: ["name"],
             optional: [
-                "cluster", "load", "banks", "subscribers", "windows", "gateways", "faults", "expect", "may-stop", "seed",
+                "cluster", "load", "banks", "subscribers", "windows", "gateways", "faults", "expect", "may-stop",
+                "seed",
                 "traps",
             ],
             example: example)
@@ -83,14 +84,15 @@ package enum ScenarioFile {
     private static func cluster(_ value: YAMLValue) throws(ConfigurationError) -> Scenario.Cluster {
         let block = try value.block(
             "'cluster'",
-            keys: ["nodes", "sites", "shards", "replicas", "latency", "cpus", "nodes-per-machine", "program"])
+            keys: ["nodes", "cities", "shards", "replicas", "latency", "cpus", "nodes-per-machine", "program"])
         var cluster = Scenario.Cluster()
         cluster.program = try block["program"]?.text("program")
-        cluster.nodesPerMachine = try block["nodes-per-machine"]?.number("nodes-per-machine", in: 1...Limits.maximumNodes)
-        if let sites = block["sites"] {
-            let text = try sites.text("sites")
-            guard let grid = SiteGrid(text) else { throw sites.error("sites is '\(text)'", SiteGrid.form) }
-            cluster.sites = text
+        cluster.nodesPerMachine = try block["nodes-per-machine"]?.number(
+            "nodes-per-machine", in: 1...Limits.maximumNodes)
+        if let cities = block["cities"] {
+            let text = try cities.text("cities")
+            guard let grid = SiteGrid(text) else { throw cities.error("cities is '\(text)'", SiteGrid.form) }
+            cluster.sites = grid.description
             cluster.nodes = grid.count
         }
         if let nodes = block["nodes"] { cluster.nodes = try nodes.number("nodes", in: 1...Limits.maximumNodes) }
@@ -117,7 +119,7 @@ package enum ScenarioFile {
         guard cluster.nodes >= cluster.grid.count else {
             throw value.error(
                 "\(cluster.nodes) nodes cannot fill \(cluster.grid.count) data centres",
-                "add nodes, or choose fewer sites")
+                "add nodes, or choose fewer cities")
         }
         guard cluster.replicas % 2 == 1, cluster.replicas <= cluster.nodes else {
             throw value.error(
@@ -200,7 +202,7 @@ package enum ScenarioFile {
 
     private static func readExpectations(_ value: YAMLValue, into scenario: inout Scenario) throws(ConfigurationError) {
         let block = try value.block(
-            "'expect'", keys: ["availability", "p99", "credits", "collapse"] + Fault.Kind.allCases.map(\.rawValue))
+            "'expect'", keys: ["availability", "p99", "credits", "collapse"] + Fault.Kind.allCases.map(\.name))
         if let value = block["availability"] {
             let text = try value.text("availability")
             guard text.hasSuffix("%"), let percent = Double(text.dropLast()), (0...100).contains(percent) else {
@@ -212,8 +214,8 @@ package enum ScenarioFile {
         scenario.longestCreditDelay = try block["credits"]?.seconds("credits")
         scenario.forbidsCollapse = try block["collapse"]?.choice("collapse", of: ["never"]) != nil
         for kind in Fault.Kind.allCases {
-            guard let value = block[kind.rawValue] else { continue }
-            let fields = try value.block("'\(kind.rawValue)'", keys: ["outage", "recovery"])
+            guard let value = block[kind.name] else { continue }
+            let fields = try value.block("'\(kind.name)'", keys: ["outage", "recovery"])
             scenario.limits[kind] = Scenario.Limit(
                 outage: try fields["outage"]?.seconds("outage"), recovery: try fields["recovery"]?.seconds("recovery"))
         }

@@ -43,11 +43,11 @@ struct StepReader {
     /// Reads an entry of the list, which is one step, or several with `every` and `times`.
     private mutating func addSteps(from number: Int, _ item: YAMLValue) throws(ConfigurationError) {
         let kind = try Fault.Kind(of: item, besides: Self.times, example: "{at: 5s, kill: 3, for: 2s}")
-        let block = try item.block("fault \(number)", keys: Self.times + [kind.rawValue])
-        let value = try block.required(kind.rawValue)
+        let block = try item.block("fault \(number)", keys: Self.times + [kind.name])
+        let value = try block.required(kind.name)
         let begins = try beginning(number, kind, block)
         let fault = try faults.fault(kind, value)
-        if kind == .bank, scenario.banks == nil {
+        if fault.kind == .bank, scenario.banks == nil {
             throw value.error("no payment waits for a bank", "give the load 'mix: clearing' or 'authorise: always'")
         }
         if fault == .centralBank, scenario.windows == nil {

@@ -7,8 +7,9 @@ package enum Target: Codable, Hashable, Sendable, CustomStringConvertible {
     /// Several nodes, in this order.
     case list([NodeID])
     case all
-    /// A city, a data centre, or the number of a data centre: the `s` in the node's address 127.77.s.n.
-    case site(String)
+    case city(String)
+    /// A data centre by its name, or by its number: the `d` in the node's address 127.77.d.n.
+    case dataCentre(String)
     /// All nodes of a machine.
     case machine(String)
     case leader(ShardID)
@@ -19,10 +20,17 @@ package enum Target: Codable, Hashable, Sendable, CustomStringConvertible {
     /// Any one of the running nodes.
     case random
 
+    /// Stored results have a city under the key `site`.
+    private enum CodingKeys: String, CodingKey {
+        case node, list, all, dataCentre, machine, leader, busiest, follower, random
+        case city = "site"
+    }
+
     /// The syntax of a target, as error messages explain it.
     package static let forms =
-        "node numbers (3 or 3,4), all, random, city:NAME, city:NUMBER, machine:NAME, follower:SHARD, leader:SHARD, "
-        + "leader:directory or leader:busiest"
+        "node numbers (3 or 3,4), all, random, city:NAME, data-centre:NAME, machine:NAME, follower:SHARD, "
+        + "leader:SHARD, leader:directory or leader:busiest. A kill also takes gateway:NUMBER, bank:ID, banks or "
+        + "central-bank, and a pause gateway:NUMBER"
 
     /// Reads one of the `forms`. Returns `nil` for any other text.
     package init?(_ text: String) {
@@ -33,8 +41,10 @@ package enum Target: Codable, Hashable, Sendable, CustomStringConvertible {
             self = .busiest
         } else if text == "random" {
             self = .random
-        } else if text.hasPrefix("site:"), text.count > 5 {
-            self = .site(String(text.dropFirst(5)))
+        } else if text.hasPrefix("city:"), text.count > 5 {
+            self = .city(String(text.dropFirst(5)))
+        } else if text.hasPrefix("data-centre:"), text.count > 12 {
+            self = .dataCentre(String(text.dropFirst(12)))
         } else if text.hasPrefix("machine:"), text.count > 8 {
             self = .machine(text.dropFirst(8).lowercased())
         } else if let shard = Self.shard(in: text, after: "leader:") {
@@ -60,12 +70,30 @@ package enum Target: Codable, Hashable, Sendable, CustomStringConvertible {
         case .node(let node): "\(node)"
         case .list(let nodes): nodes.map(\.description).joined(separator: ",")
         case .all: "all"
-        case .site(let name): "site:\(name)"
+        case .city(let name): "city:\(name)"
+        case .dataCentre(let name): "data-centre:\(name)"
         case .machine(let name): "machine:\(name)"
         case .random: "random"
         case .follower(let shard): "follower:\(shard)"
         case .leader(let shard): "leader:\(shard)"
         case .busiest: "leader:busiest"
+        }
+    }
+}
+
+extension Fault {
+    /// A `kill` or `pause` of something other than nodes, as commands and scenarios name it: `gateway:1`, `bank:17`,
+    /// `banks` or `central-bank`. Only a gateway can be paused. Returns `nil` for any other text.
+    package init?(_ kind: Kind, service: String) {
+        let parts = service.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false)
+        let number = parts.count == 2 ? UInt32(parts[1]) ?? 0 : nil
+        switch (kind, parts[0], number) {
+        case (.kill, "gateway", let number?) where number > 0: self = .gateway(Int(number))
+        case (.pause, "gateway", let number?) where number > 0: self = .pauseGateway(Int(number))
+        case (.kill, "bank", let number?) where number > 0: self = .bank(ParticipantID(number))
+        case (.kill, "banks", nil): self = .bank(nil)
+        case (.kill, "central-bank", nil): self = .centralBank
+        default: return nil
         }
     }
 }

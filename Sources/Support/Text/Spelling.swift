@@ -36,3 +36,8 @@ package struct Spelling {
         return row[wanted.count]
     }
 }
+
+extension String {
+    /// The spelling of the command line: `powerOff` becomes `power-off`.
+    package var hyphenated: String { map { $0.isUppercase ? "-\($0.lowercased())" : "\($0)" }.joined() }
+}

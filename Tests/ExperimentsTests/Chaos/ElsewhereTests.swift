@@ -80,7 +80,7 @@ struct ElsewhereTests {
         #expect(try !why(builtIn("leader-paused"), cluster()).contains("--without"))
         for (text, reason) in [
             ("faults: [{at: 5s, kill: 4, for: 1s}]", "no node 4"),
-            ("faults: [{at: 5s, kill: 'city:Oslo', for: 1s}]", "no site 'Oslo'"),
+            ("faults: [{at: 5s, kill: 'city:Oslo', for: 1s}]", "no city 'Oslo'"),
             ("faults: [{at: 5s, kill: 'leader:9', for: 1s}]", "no shard 9"),
             ("cluster: {latency: 30ms}\nload: {for: 9s}", "'latency'"), ("windows: 1s\nload: {for: 9s}", "'windows'"),
         ] {

@@ -15,7 +15,7 @@ struct RunFaultTests {
         }
         let kill = try Fault.kill(.busiest).fixed(numbers)
         #expect(kill == .kill(try target("3")) && kill.fixedNodes(of: all) == [3])
-        let cut = try Fault.partition(.between(.busiest, .site("Shenzhen"), isOneWay: true)).fixed(numbers)
+        let cut = try Fault.partition(.between(.busiest, .city("Shenzhen"), isOneWay: true)).fixed(numbers)
         #expect(cut == .partition(.between(try target("3"), try target("5,6"), isOneWay: true)))
         #expect(cut.fixedNodes(of: all) == [3, 5, 6])
         #expect(try Fault.partition(.ring).fixed(numbers) == .partition(.ring))

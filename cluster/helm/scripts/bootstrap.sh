@@ -80,18 +80,18 @@ grow() {
     members=$(jq '.nodes[].id' "$SUANPAN_DIR/cluster.json")
     new=$(seq "$NODES" | grep -vxF "$members" || true)
     for_node() {
-        suanpan cluster "$2" --id "$1" --address "$(address "$1"):7401" --city "$(zone "$1")" \
+        suanpan admin add-node "${@:2}" --id "$1" --address "$(address "$1"):7401" --city "$(zone "$1")" \
             --data-centre "$(zone "$1")" --no-rebalance
     }
     for node in $new; do
         [ -z "$(api GET "$core/secrets/$RELEASE-node-$node")" ] || continue
         ! has_own_secrets || fail "the Secret $RELEASE-node-$node is missing: make it, and upgrade again"
-        for_node "$node" prepare-node >/dev/null
+        for_node "$node" --prepare >/dev/null
         publish_node "$node"
     done
     for node in $new; do
         await_node "$node"
-        for_node "$node" add-node >/dev/null
+        for_node "$node" >/dev/null
         echo "node $node has joined"
     done
     suanpan admin rebalance
@@ -106,8 +106,7 @@ monitor() {
     jq '{metadata: {annotations: {"suanpan/cluster": .cluster}}}' "$SUANPAN_DIR/cluster.json" \
         | api PATCH "$core/services/$RELEASE" merge-patch+json >/dev/null
     owner=$(api GET "$core/configmaps/$RELEASE-scripts" | jq -c '{apiVersion, kind} + (.metadata | {name, uid})')
-    suanpan cluster generate alerts --out /tmp 2>/dev/null
-    suanpan cluster generate grafana --out /tmp 2>/dev/null
+    suanpan cluster generate monitoring --out /tmp 2>/dev/null
     if jq -e .alerts <<<"$MONITORING" >/dev/null; then
         apply "$rules" <<END
 apiVersion: monitoring.coreos.com/v1

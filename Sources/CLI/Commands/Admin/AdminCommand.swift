@@ -1,7 +1,28 @@
 import ArgumentParser
 import SuanpanAdmin
-import SuanpanClearingModel
-import SuanpanCommandSupport
+
+/// `suanpan admin …`: what the operator of a cluster does now and then.
+struct AdminCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "admin", abstract: "Add nodes, recover, renew certificates, and upgrade.",
+        discussion: """
+            Example:
+              suanpan admin rebalance --dry-run
+            """,
+        groupedSubcommands: [
+            CommandGroup(
+                name: "Maintenance", subcommands: [AdminCertificates.self, AdminUpgrade.self, AdminScrub.self]),
+            CommandGroup(
+                name: "Growth",
+                subcommands: [
+                    AdminAddNode.self, AdminDecommission.self, AdminRebalance.self, AdminDeadAfter.self,
+                    AdminReaddress.self,
+                ]),
+            CommandGroup(
+                name: "Disaster",
+                subcommands: [AdminRecover.self, AdminRestore.self, AdminReopen.self, AdminLostPayments.self]),
+        ])
+}
 
 struct AdminUpgrade: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -17,18 +38,4 @@ struct AdminUpgrade: AsyncParsableCommand {
     @OptionGroup var options: GrowthOptions
 
     func run() async throws { try await options.run(.upgrade) }
-}
-
-/// Supervisors of other releases read what it prints, so its name and its output never change.
-struct ClusterKnownVersion: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "known-version", abstract: "Print the highest cluster version that this program knows.",
-        discussion: """
-            Example:
-              suanpan cluster known-version
-            """)
-
-    @OptionGroup var output: OutputOptions
-
-    func run() async throws { output.render(["highest": ClusterVersion.highest], text: "\(ClusterVersion.highest)") }
 }

@@ -11,44 +11,15 @@ struct AdminAddNode: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "add-node", abstract: "Add nodes, and move replicas to them.",
         discussion: """
-            In a local cluster, the command starts the nodes too. For another machine, 'prepare-node' writes the \
-            node's files. When the node runs, give its --address. Ctrl-C ends only the command: the moves go on.
+            In a local cluster, the command starts the nodes too. For another machine, --prepare writes the \
+            node's files. When the node runs, repeat the command without --prepare. Ctrl-C ends only the command: \
+            the moves go on.
 
-            Example:
+            Examples:
               suanpan admin add-node --city Beijing --no-rebalance
-            """)
-    @OptionGroup var options: GrowthOptions
-    @OptionGroup var new: NewNodeOptions
-
-    func run() async throws { try await options.run(new.change()) }
-}
-
-struct ClusterPrepareNode: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "prepare-node", abstract: "Write the certificate and node.yaml of a new node on another machine.",
-        discussion: """
-            It takes the options of 'add-node', and prints that command. The cluster stays as it is.
-
-            Example:
               suanpan admin add-node --prepare --id 30 --address 127.0.0.1:7599
             """)
-
-    @OptionGroup var location: WorkspaceOptions
-    @OptionGroup var new: NewNodeOptions
-    @OptionGroup var output: OutputOptions
-
-    func run() async throws {
-        guard new.address != nil else { throw Failure.usage("missing: --address, where the node will listen") }
-        let change = try new.change()
-        let editor = try MapEditor(location.workspace.admin)
-        let plan = try await editor.plan(change)
-        try await editor.prepare(plan)
-        let flags = new.noRebalance ? " --no-rebalance" : ""
-        output.render(PreparedNode(plan.added[0], in: location.workspace, flags: flags))
-    }
-}
-
-struct NewNodeOptions: ParsableArguments {
+    @OptionGroup var options: GrowthOptions
     @Option(help: "The city; repeat it for several. The default is the one with the fewest nodes.")
     var city: [String] = []
     @Option(help: "The data centre. The default is the city's one with the fewest nodes.") var dataCentre: String?
@@ -60,8 +31,21 @@ struct NewNodeOptions: ParsableArguments {
     @Option(help: ArgumentHelp("Where a node on another machine listens.", valueName: "host[:port]"))
     var address: String?
     @Flag(help: "Move no replicas: the nodes are spares.") var noRebalance = false
+    @Flag(help: "Only write the certificate and node.yaml of a node on another machine.") var prepare = false
 
-    func change() throws -> MapChange {
+    func run() async throws {
+        guard prepare else { return try await options.run(change()) }
+        guard !options.dryRun else { throw Failure.usage("give --prepare or --dry-run, not both") }
+        guard address != nil else { throw Failure.usage("missing: --address, where the node will listen") }
+        let change = try change()
+        let editor = try MapEditor(options.workspace.admin)
+        let plan = try await editor.plan(change)
+        try await editor.prepare(plan)
+        let flags = noRebalance ? " --no-rebalance" : ""
+        options.output.render(PreparedNode(plan.added[0], in: options.workspace, flags: flags))
+    }
+
+    private func change() throws -> MapChange {
         let cities = (city.isEmpty ? [nil] : city.map(Optional.init)).flatMap { repeatElement($0, count: count) }
         guard cities.count == 1 || id == nil && address == nil else {
             throw Failure.usage("--id and --address are for one node: type one command for each")
@@ -132,35 +116,16 @@ struct AdminDecommission: AsyncParsableCommand {
               suanpan admin decommission 20
             """)
     @OptionGroup var options: GrowthOptions
-    @OptionGroup var nodes: NodeList
-
-    func run() async throws { try await options.run(.decommission(nodes.ids(in: options.workspace))) }
-}
-
-struct CancelDecommission: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "cancel-decommission",
-        abstract: "Keep leaving nodes. Replicas that have moved stay where they are.",
-        discussion: """
-            Example:
-              suanpan admin decommission --cancel 3 || echo "it was not leaving"
-            """)
-
-    @OptionGroup var options: GrowthOptions
-    @OptionGroup var nodes: NodeList
-
-    func run() async throws { try await options.run(.keep(nodes.ids(in: options.workspace))) }
-}
-
-struct NodeList: ParsableArguments {
     @Argument(help: ArgumentHelp("Node ids, as in '3', '3 4' or '3,4', or 'machine:NAME'.", valueName: "node"))
     var nodes: [String]
+    @Flag(help: "Keep these leaving nodes after all. Replicas that have moved stay where they are.") var cancel = false
 
-    func ids(in workspace: Workspace) async throws -> [NodeID] {
+    func run() async throws {
         let names = try nodes.flatMap { $0.split(separator: ",", omittingEmptySubsequences: false) }.map(NodeName.init)
         // The workspace may not know all nodes of a machine yet.
-        let topology = try await MapEditor(workspace.admin).census().map.topology
-        return Set(try names.flatMap { try $0.ids(in: topology) }).sorted()
+        let topology = try await MapEditor(options.workspace.admin).census().map.topology
+        let ids = Set(try names.flatMap { try $0.ids(in: topology) }).sorted()
+        try await options.run(cancel ? .keep(ids) : .decommission(ids))
     }
 }
 
@@ -175,21 +140,9 @@ struct AdminRebalance: AsyncParsableCommand {
             """)
 
     @OptionGroup var options: GrowthOptions
+    @Flag(help: "Begin no more moves. Those under way are finished.") var cancel = false
 
-    func run() async throws { try await options.run(.rebalance(true)) }
-}
-
-struct CancelRebalance: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "cancel-rebalance", abstract: "Begin no more moves. Those under way are finished.",
-        discussion: """
-            Example:
-              suanpan admin rebalance --cancel
-            """)
-
-    @OptionGroup var options: GrowthOptions
-
-    func run() async throws { try await options.run(.rebalance(false)) }
+    func run() async throws { try await options.run(.rebalance(!cancel)) }
 }
 
 struct AdminDeadAfter: AsyncParsableCommand {
@@ -266,8 +219,8 @@ struct GrowthOptions: ParsableArguments {
         }
         return """
             the cluster goes on by itself
-            to watch:  suanpan cluster \(command)
-            to cancel: suanpan cluster cancel-\(command)
+            to watch:  suanpan admin \(command)
+            to cancel: suanpan admin \(command) --cancel
             """
     }
 }

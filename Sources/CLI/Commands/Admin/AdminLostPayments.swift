@@ -21,11 +21,10 @@ struct AdminLostPayments: AsyncParsableCommand {
     @Argument(help: "Data directories that a recovery has given up, or backups.", completion: .directory)
     var abandoned: [String]
     @OptionGroup var location: WorkspaceOptions
-    @Option(
-        name: [.customShort("o"), .customLong("output")], help: "A new folder for the files.", completion: .directory)
+    @Option(name: .customLong("out"), help: "A new folder for the files.", completion: .directory)
     var folder: String
     @Option(help: "Compare with this current backup, not with the nodes' disks.", completion: .directory)
-    var kept: String?
+    var backup: String?
     @OptionGroup var output: OutputOptions
 
     private struct Summary: Encodable {
@@ -46,7 +45,7 @@ struct AdminLostPayments: AsyncParsableCommand {
         let workspace = location.workspace
         let topology = try workspace.topology()
         let disks = Dictionary(uniqueKeysWithValues: topology.nodes.map { ($0.id, workspace.dataDirectory($0.id)) })
-        let history = kept.map { LostPayments.Kept.backup($0) } ?? .disks(disks)
+        let history = backup.map { LostPayments.Kept.backup($0) } ?? .disks(disks)
         try FileStore.makeDirectory(folder, mode: 0o700)
         Terminal.note("replaying the kept and the abandoned logs")
         let lost = try await onThread { [abandoned] in

@@ -9,8 +9,7 @@ import SuanpanWorkspace
 
 struct AdminReopen: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "resume-payments",
-        abstract: "End the wait of recovered shards.",
+        commandName: "reopen", abstract: "Reopen recovered shards for payments.",
         discussion: """
             A recovered shard takes no new payments until it has its lost deposits and withdrawals back, has a second \
             copy of its log, and has heard the directory. This command sends the deposits and withdrawals again, as \

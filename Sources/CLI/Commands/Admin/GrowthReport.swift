@@ -136,7 +136,7 @@ struct GrowthReport: Encodable {
     }
 }
 
-/// The result of `prepare-node`.
+/// The result of `add-node --prepare`.
 struct PreparedNode: Output {
     let id: NodeID
     let address: String

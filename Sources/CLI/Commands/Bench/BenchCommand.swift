@@ -37,22 +37,24 @@ struct BenchCommand: AsyncParsableCommand {
         completion: .list(names))
     var cases: [String] = []
     @Option(
-        in: DurationOption(seconds: 1)...DurationOption(argument: "50m")!,
+        name: .customLong("for"), in: DurationOption(seconds: 1)...DurationOption(argument: "50m")!,
         help: "How long each case is measured (usually 20s). Under 20s, the report warns.")
     var duration: DurationOption?
-    @Option(in: 1...100, help: "Leader kills of the case failover (usually 10).") var kills: Int?
+    @Option(in: 1...100, help: .advanced("Leader kills of the case failover (usually 10).")) var kills: Int?
     @Option(help: "Clearing shards (usually 6). Repeat the option to run each case with each number.")
     var shards: [Int] = []
     @Option(help: "The same seed gives the same payments (usually 1).") var seed: UInt64?
-    @Option(in: 10_000...10_000_000_000, help: "Stored payments of the cases growth, billion and old-payments.")
+    @Option(
+        in: 10_000...10_000_000_000, help: .advanced("Stored payments of the cases growth, billion and old-payments."))
     var payments: Int?
-    @Option(help: "Another version of suanpan, as the node of billion and old-payments.", completion: .file())
-    var nodeProgram: String?
+    @Option(
+        help: .advanced("Another version of suanpan, as the node of billion and old-payments."), completion: .file())
+    var program: String?
     @OptionGroup var output: OutputOptions
     @Option(help: "An earlier result, as JSON: print the ratio of every figure to it.", completion: .file())
     var compare: String?
-    @Option(help: "The version under test (default: the commit of this program).") var commit: String?
-    @Flag(help: "Print a line for each second of the load.") var verbose = false
+    @Option(help: .advanced("The version under test (default: the commit of this program).")) var commit: String?
+    @Flag(help: .advanced("Print a line for each second of the load.")) var verbose = false
 
     private static let names = Benchmark.summaries.map(\.name) + StorageCase.all.map(\.name)
 
@@ -68,7 +70,7 @@ struct BenchCommand: AsyncParsableCommand {
         if let count = shards.first(where: { !(1...Limits.maximumShards).contains($0) }) {
             throw Failure.usage("--shards \(count): give 1 to \(Limits.maximumShards)")
         }
-        if storage.isEmpty, nodeProgram != nil {
+        if storage.isEmpty, program != nil {
             throw Failure.usage("--program goes with --case billion or --case old-payments")
         }
         if storage.isEmpty, payments != nil, scenarios.allSatisfy({ $0.load.stored == nil }) {
@@ -124,7 +126,7 @@ struct BenchCommand: AsyncParsableCommand {
     private func storageCase(_ name: String) -> StorageCase? {
         guard var storage = StorageCase.all.first(where: { $0.name == name }) else { return nil }
         storage.payments = payments ?? storage.payments
-        storage.program = nodeProgram
+        storage.program = program
         return storage
     }
 

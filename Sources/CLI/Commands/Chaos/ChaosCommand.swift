@@ -19,7 +19,7 @@ struct ChaosCommand: ParsableCommand {
             Example:
               suanpan chaos run --seed 19 --for 10s --rate 2000 --out run-19
             """,
-        subcommands: [ChaosRunCommand.self, ChaosList.self, ChaosPreview.self, ChaosCheck.self, ChaosReport.self])
+        subcommands: [ChaosRunCommand.self, ChaosList.self, ChaosReport.self])
 }
 
 /// The flags for random faults.
@@ -28,12 +28,12 @@ struct DrawOptions: ParsableArguments {
     var seed: UInt64?
     @Option(
         help: """
-            The blast radius: minority (one node at a time), site (one city), disk (one disk), or all (any \
+            The blast radius: minority (one node at a time), city (one city), disk (one disk), or all (any \
             nodes: shards may be unavailable until the faults heal, but must stay correct). Default: minority.
             """)
     var profile: Scenario.Profile?
     @Option(
-        in: DurationOption(seconds: 10)...DurationOption(argument: "1h")!,
+        name: .customLong("for"), in: DurationOption(seconds: 10)...DurationOption(argument: "1h")!,
         help: "About how long the load runs. Default: 60s.")
     var duration: DurationOption?
     @Option(
@@ -103,47 +103,6 @@ struct ChaosList: ParsableCommand {
             [$0.name, $0.nodes?.description ?? "any", $0.faults.map(\.rawValue).joined(separator: ", ")]
         }
         output.render(entries, text: Table(["scenario", "nodes", "faults"], rows: rows).text)
-    }
-}
-
-struct ChaosPreview: ParsableCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "preview", abstract: "Print the scenario that a seed chooses, so that you can edit it.",
-        discussion: """
-            Save the output to a file, and pass the file to 'suanpan chaos run'.
-
-            Example:
-              suanpan chaos run --dry-run --seed 7 --for 30s
-            """)
-    @OptionGroup var draw: DrawOptions
-
-    func run() { Terminal.out(draw.scenario(seed: draw.firstSeed).yaml) }
-}
-
-struct ChaosCheck: ParsableCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "check", abstract: "Evaluate an earlier run again.",
-        discussion: """
-            This reads what the run has measured, and needs no cluster.
-
-            Exit codes: 0 valid, 1 failed, 2 unknown, 3 inconclusive.
-
-            Examples:
-              suanpan chaos run --seed 19 --for 10s --rate 2000 --out run-19
-              suanpan chaos report run-19 --junit chaos.xml
-            """)
-    @Argument(help: "The directory of the run, which 'suanpan chaos run' has made.", completion: .directory)
-    var directory: String
-    @OptionGroup var output: EvaluationOutput
-
-    func run() throws {
-        try output.check()
-        let runs = try RunFile(path: directory).runs
-        guard runs.count == 1, let record = runs.first else {
-            throw Failure.usage("\(directory) is not a single run: 'suanpan chaos report' evaluates a plan")
-        }
-        try output.write(record, in: directory)
-        try Evaluation(record).verdict.exit()
     }
 }
 

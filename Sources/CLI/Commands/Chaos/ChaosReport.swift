@@ -1,47 +1,56 @@
 import ArgumentParser
 import SuanpanCommandSupport
 import SuanpanExperiments
+import SuanpanText
 
-/// Renders earlier measurements again, without a cluster.
+/// Evaluates earlier measurements again, without a cluster.
 struct ChaosReport: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "report", abstract: "Render the HTML report of an earlier run, or compare two runs.",
+        commandName: "report", abstract: "Evaluate an earlier run again, or compare two runs.",
         discussion: """
-            A run is a directory of 'suanpan chaos run', or a result of 'suanpan plan'. Name two runs to compare \
-            them. These may also be results of 'suanpan bench --json'.
+            A run is a directory of 'suanpan chaos run'. Name two runs to compare them. These may also be results of \
+            'suanpan plan' or 'suanpan bench --json'. No cluster is needed.
+
+            Exit codes for one run: 0 valid, 1 failed, 2 unknown, 3 inconclusive.
 
             Examples:
               suanpan chaos run --seed 19 --for 10s --rate 2000 --out run-19
-              suanpan chaos report run-19 --out report.html
+              suanpan chaos report run-19 --junit chaos.xml --out report.html
             """)
     @Argument(help: "One run, or two: first the old one, then the new one.", completion: .file())
     var runs: [String]
-    @Option(
-        name: .shortAndLong, help: "The HTML file to write; '-' = standard output.",
-        completion: .file(extensions: ["html"]))
-    var output = "report.html"
+    @Option(help: "Also write the report to this file, as HTML.", completion: .file(extensions: ["html"]))
+    var out: String?
+    @OptionGroup var output: EvaluationOutput
 
     func run() throws {
         guard runs.count <= 2 else { throw Failure.usage("\(runs.count) runs: name one, or two to compare them") }
-        if output != "-" { try OutputFile.requireWritable(output, flag: "output") }
-        let page = try page()
-        if output == "-" { return Terminal.out(page) }
-        try OutputFile.write(page, to: output)
-        Terminal.note("written: \(output)")
-    }
-
-    private func page() throws -> String {
+        guard runs.count == 1 || output.isDefault else {
+            throw Failure.usage("a comparison has no verdict: leave out --json and --junit, or name one run")
+        }
+        try OutputFile.requireWritable(out, flag: "out")
+        try output.check()
         let files = try runs.map { try RunFile(path: $0) }
         if files.count == 2 {
             let comparison = RunComparison(old: files[0], new: files[1])
-            if output != "-" { Terminal.out(comparison.text) }
-            return comparison.html
+            Terminal.out(comparison.text)
+            return try write(comparison.html)
         }
-        if let plan = files[0].plan { return PlanPage.html(plan, plan.requirements) }
-        let runs = files[0].runs
-        guard runs.count == 1 else {
+        guard files[0].plan == nil else {
+            throw Failure.usage("\(runs[0]) is a plan: 'suanpan plan --from \(runs[0].shellWord)' evaluates it")
+        }
+        guard files[0].runs.count == 1, let record = files[0].runs.first else {
             throw Failure.usage("a benchmark has no report of its own: name a second result to compare it with")
         }
-        return ReportPage.html(runs[0], Evaluation(runs[0]))
+        let evaluation = Evaluation(record)
+        try output.write(record, in: runs[0])
+        try write(ReportPage.html(record, evaluation))
+        try evaluation.verdict.exit()
+    }
+
+    private func write(_ page: @autoclosure () -> String) throws {
+        guard let out else { return }
+        try OutputFile.write(page(), to: out)
+        Terminal.note("written: \(out)")
     }
 }

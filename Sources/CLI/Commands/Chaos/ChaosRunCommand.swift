@@ -33,7 +33,8 @@ struct ChaosRunCommand: AsyncParsableCommand {
             machine did not carry the baseline, a written fault left no evidence, or your program missed a trap or \
             wrote no journal), 130 interrupted.
 
-            Example:
+            Examples:
+              suanpan chaos run --seed 7 --for 30s --dry-run > my-scenario.yaml
               suanpan chaos run --seed 19 --for 10s --rate 2000 --out run-19
             """)
     @OptionGroup var location: WorkspaceOptions
@@ -49,6 +50,7 @@ struct ChaosRunCommand: AsyncParsableCommand {
     var out: String?
     @Flag(help: "Keep the cluster and the journal of all payments, even if the run is valid.") var keep = false
     @Flag(help: "Add the traps that kill your program, and start it again.") var crash = false
+    @Flag(help: "Only check the scenario, and print it as a file that you can edit.") var dryRun = false
     @OptionGroup var output: EvaluationOutput
     @Argument(parsing: .postTerminator, help: "Your program, and its arguments.") var program: [String] = []
 
@@ -60,6 +62,12 @@ struct ChaosRunCommand: AsyncParsableCommand {
         let seed = draw.firstSeed
         let scenario = try await scenario(seed: seed)
         try scenario.requireMeasuredLimits()
+        if dryRun {
+            guard count == nil, output.isDefault else {
+                throw Failure.usage("--dry-run prints one scenario as YAML: leave out --count, --json and --junit")
+            }
+            return Terminal.out(scenario.yaml)
+        }
         // This also refuses a series that cannot run.
         let run = try await chaosRun(scenario, in: out) { Terminal.note($0) }
         if let count { return try await interruptible { try await runSeries(of: count, scenario.name, from: seed) } }
@@ -107,13 +115,6 @@ struct ChaosRunCommand: AsyncParsableCommand {
     private func chaosRun(
         _ scenario: Scenario, in directory: String?, log: @escaping Testbed.Log
     ) async throws -> ChaosRun {
-        var scenario = scenario
-        if crash {
-            guard scenario.traps != nil else {
-                throw Failure.usage("--crash needs a scenario with 'traps', such as 'integration'")
-            }
-            scenario.traps?.crashes = true
-        }
         var run =
             (location.dir != nil || scenario.cluster == nil) && isElsewhere
             ? try await ChaosRun(scenario, program: program, in: directory, elsewhere: location.workspace)
@@ -162,8 +163,15 @@ struct ChaosRunCommand: AsyncParsableCommand {
         return try selected(scenario)
     }
 
-    /// The scenario with the steps that `--only` and `--without` leave.
+    /// The scenario with the traps of `--crash`, and the steps that `--only` and `--without` leave.
     private func selected(_ scenario: Scenario) throws(Failure) -> Scenario {
+        var scenario = scenario
+        if crash {
+            guard scenario.traps != nil else {
+                throw Failure.usage("--crash needs a scenario with 'traps', such as 'integration'")
+            }
+            scenario.traps?.crashes = true
+        }
         let known = scenario.steps.map(\.number)
         func numbers(_ text: String?, _ flag: String) throws(Failure) -> Set<Int>? {
             guard let text else { return nil }

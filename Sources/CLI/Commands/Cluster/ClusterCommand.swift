@@ -7,40 +7,24 @@ import SuanpanSupervisor
 import SuanpanText
 import SuanpanWorkspace
 
-/// `suanpan cluster …`: operates a local cluster, and injects faults.
+/// `suanpan cluster …`: starts, watches and stops a cluster.
 struct ClusterCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "cluster", abstract: "Operate a cluster, and inject faults.",
+        commandName: "cluster", abstract: "Start, watch, stop and deploy a cluster.",
         discussion: """
+            'suanpan fault' breaks a cluster. 'suanpan admin' adds nodes, recovers from disasters, and upgrades.
+
             Example:
               suanpan cluster status
             """,
         subcommands: [
-            ClusterUp.self, ClusterRun.self, ClusterEnv.self, ClusterCreate.self, ClusterValidate.self,
-            ClusterInit.self, ClusterConnect.self, ClusterList.self,
-            ClusterStatusCommand.self, ClusterLogs.self, ClusterRestart.self,
-            AdminUpgrade.self, ClusterKnownVersion.self, AdminScrub.self, AdminCertificates.self,
-            GenerateCommand.self, ClusterDown.self, ClusterPurge.self,
+            ClusterUp.self, ClusterStatusCommand.self, ClusterLogs.self, ClusterRestart.self, ClusterDown.self,
+            ClusterPurge.self, ClusterList.self, ClusterRun.self, ClusterEnv.self, ClusterKnownVersion.self,
         ],
         groupedSubcommands: [
             CommandGroup(
-                name: "Growth",
-                subcommands: [
-                    AdminAddNode.self, ClusterPrepareNode.self, AdminDecommission.self, CancelDecommission.self,
-                    AdminRebalance.self, CancelRebalance.self, AdminDeadAfter.self, AdminReaddress.self,
-                ]),
-            CommandGroup(
-                name: "Disaster",
-                subcommands: [AdminRecover.self, AdminRestore.self, AdminReopen.self, AdminLostPayments.self]),
-            CommandGroup(
-                name: "Fault",
-                subcommands: [
-                    FaultKill.self, FaultPause.self, ClusterUnpause.self, FaultPowerOff.self,
-                    FaultPartition.self, FaultSlow.self, FaultDisk.self, FaultClock.self,
-                    FaultLoseResponse.self, FaultDelayResponse.self, FaultRepeatEvents.self,
-                    FaultRefuseRequest.self,
-                    FaultList.self, FaultHeal.self,
-                ]),
+                name: "Deployment",
+                subcommands: [ClusterCreate.self, GenerateCommand.self, ClusterInit.self, ClusterConnect.self])
         ])
 }
 
@@ -67,15 +51,13 @@ struct TargetOptions: ParsableArguments {
     @OptionGroup var location: WorkspaceOptions
     @Argument(
         help: """
-            Node ids (3 or 3,4), 'all', 'city:NAME' (city, data centre or its number), 'machine:NAME', \
+            Node ids (3 or 3,4), 'all', 'city:NAME', 'data-centre:NAME' (or its number), 'machine:NAME', \
             'leader:SHARD', 'leader:busiest', 'follower:SHARD', or 'random'.
             """,
         completion: .targets)
     var target: String
 
     var workspace: Workspace { location.workspace }
-    /// The number in the target `gateway:1`.
-    var gateway: Int? { target.wholeMatch(of: /gateway:([0-9]+)/).flatMap { Int($0.1) } }
 
     /// - Parameter text: a target to read instead of the command's argument.
     func read(_ text: String? = nil) throws -> Target {
@@ -87,83 +69,6 @@ struct TargetOptions: ParsableArguments {
         let wanted = try read()
         try workspace.requireNodesHere(node: NodeID(argument: target))
         return try await wanted.nodes(in: workspace.survey())
-    }
-}
-
-struct FaultKill: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "kill", abstract: "Crash nodes (SIGKILL).",
-        discussion: """
-            'cluster restart' ends this fault too. The target 'banks' fails all simulated banks, and 'bank:17' one: \
-            their authorisation requests time out. With 'central-bank', no window is settled. 'gateway:1' \
-            crashes a gateway.
-
-            Example:
-              suanpan fault kill leader:1 --for 2s
-            """)
-    @OptionGroup var options: TargetOptions
-    @OptionGroup var duration: FaultOptions
-
-    func run() async throws { try await duration.inject(fault(), in: options.workspace) }
-
-    private func fault() throws -> Fault {
-        if options.target == "banks" { return .bank(nil) }
-        if options.target == "central-bank" { return .centralBank }
-        if let bank = options.target.wholeMatch(of: /bank:([0-9]+)/).flatMap({ UInt32($0.1) }) {
-            return .bank(ParticipantID(bank))
-        }
-        if let number = options.gateway { return .gateway(number) }
-        return .kill(try options.read())
-    }
-}
-
-struct FaultPause: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "pause", abstract: "Pause nodes (SIGSTOP), with their connections open.",
-        discussion: """
-            The target 'gateway:1' pauses a gateway.
-
-            Example:
-              suanpan fault pause 3 --for 2s
-            """)
-    @OptionGroup var options: TargetOptions
-    @OptionGroup var duration: FaultOptions
-
-    func run() async throws {
-        let fault = try options.gateway.map(Fault.pauseGateway) ?? .pause(options.read())
-        try await duration.inject(fault, in: options.workspace)
-    }
-}
-
-struct ClusterUnpause: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "unpause", abstract: "Unpause nodes (SIGCONT).",
-        discussion: """
-            Examples:
-              suanpan fault pause 3
-              suanpan fault heal
-            """)
-    @OptionGroup var options: TargetOptions
-    @OptionGroup var output: OutputOptions
-
-    func run() async throws {
-        let workspace = options.workspace
-        if let number = options.gateway {
-            let supervisor = SupervisorClient(workspace)
-            let name = Child.gateway(number).name
-            let pauses = try await supervisor.faults().filter { $0.kind == .pauseGateway && $0.holds == [name] }
-            guard !pauses.isEmpty else {
-                throw Failure(.noSuchTarget, "gateway \(number) is not paused: see 'suanpan fault list'")
-            }
-            for pause in pauses { try await supervisor.end(pause) }
-            return Terminal.say("unpaused: gateway \(number)")
-        }
-        let nodes = try await SupervisorClient(workspace).unpause(options.nodes())
-        guard !nodes.isEmpty else {
-            throw Failure(
-                .noSuchTarget, "nothing unpaused: no node of '\(options.target)' runs (see 'suanpan cluster status')")
-        }
-        output.render(["nodes": nodes], text: "unpaused: \(nodes.named)")
     }
 }
 
@@ -294,4 +199,19 @@ struct ClusterPurge: AsyncParsableCommand {
         try await workspace.purge()
         output.render(["workspace": workspace.root], text: "removed the cluster in \(workspace.root)")
     }
+}
+
+/// Supervisors of other releases read what it prints, so its name and its output never change.
+struct ClusterKnownVersion: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "known-version", abstract: "Print the highest cluster version that this program knows.",
+        discussion: """
+            Example:
+              suanpan cluster known-version
+            """,
+        shouldDisplay: false)
+
+    @OptionGroup var output: OutputOptions
+
+    func run() async throws { output.render(["highest": ClusterVersion.highest], text: "\(ClusterVersion.highest)") }
 }

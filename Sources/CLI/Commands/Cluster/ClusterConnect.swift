@@ -18,7 +18,7 @@ struct ClusterConnect: AsyncParsableCommand {
             """)
 
     @OptionGroup var location: WorkspaceOptions
-    @Option(help: "The address of a node, as HOST:PORT. Repeat it for more.") var seed: [Seed]
+    @Option(help: "The address of a node, as HOST:PORT. Repeat it for more.") var address: [Seed]
     @Option(
         help: "The folder with ca.pem, and your certificate and key. The workspace links to it.",
         completion: .directory)
@@ -29,7 +29,7 @@ struct ClusterConnect: AsyncParsableCommand {
         let workspace = location.workspace
         let lock = try await WorkspaceLock(workspace, makesFolder: true)
         defer { lock.release() }
-        let topology = try await workspace.connect(to: seed, certificates: certificates)
+        let topology = try await workspace.connect(to: address, certificates: certificates)
         let isOperator = FileStore.exists(workspace.certificates.key("operator"))
         output.render(
             ["cluster": "\(topology.cluster)", "workspace": workspace.root],

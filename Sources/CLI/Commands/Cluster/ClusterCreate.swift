@@ -16,16 +16,19 @@ struct ClusterCreate: AsyncParsableCommand {
         discussion: """
             It starts nothing. For nodes on several machines, see docs/operating/deployment.md.
 
-            Example:
+            Examples:
+              suanpan cluster create --topology cluster/local-3.yaml --dry-run
               suanpan cluster create --nodes 3 --shards 4 --dir staging
             """)
 
     @OptionGroup var location: WorkspaceOptions
     @OptionGroup var cluster: NewClusterOptions
+    @Flag(help: "Only check and print the topology.") var dryRun = false
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
         let request = try cluster.request()
+        guard !dryRun else { return try request.topology().preview(to: output) }
         let workspace = location.workspace
         try await workspace.create(request) { Terminal.note($0) }
         let next =
@@ -38,37 +41,22 @@ struct ClusterCreate: AsyncParsableCommand {
     }
 }
 
-struct ClusterValidate: ParsableCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "validate", abstract: "Validate and print the topology of a new cluster, and create nothing.",
-        discussion: """
-            Example:
-              suanpan cluster create --dry-run --topology cluster/local-3.yaml
-            """)
-
-    @OptionGroup var cluster: NewClusterOptions
-    @OptionGroup var output: OutputOptions
-
-    private struct Result: Encodable {
+extension ClusterTopology {
+    /// Prints the result of `--dry-run`: the nodes with their places, and a warning if the replicas are badly spread.
+    func preview(to output: OutputOptions) {
         struct Node: Encodable {
             let id: NodeID
             let city, dataCentre, machine, address: String
         }
-
-        let nodes: [Node]
-        let shards, replicas: Int
-    }
-
-    func run() throws {
-        let topology = try cluster.request().topology()
-        let nodes = topology.nodes.map {
-            Result.Node(
-                id: $0.id, city: $0.city, dataCentre: $0.dataCentre, machine: $0.machineName, address: $0.address)
+        struct Result: Encodable {
+            let nodes: [Node]
+            let shards, replicas: Int
         }
-        output.render(
-            Result(nodes: nodes, shards: topology.shardCount, replicas: topology.placements[0].nodes.count),
-            text: topology.summary)
-        if let warning = topology.warning { Terminal.note("warning: \(warning)") }
+        let nodes = nodes.map {
+            Node(id: $0.id, city: $0.city, dataCentre: $0.dataCentre, machine: $0.machineName, address: $0.address)
+        }
+        output.render(Result(nodes: nodes, shards: shardCount, replicas: placements[0].nodes.count), text: summary)
+        if let warning { Terminal.note("warning: \(warning)") }
     }
 }
 
@@ -81,7 +69,8 @@ struct NewClusterOptions: ParsableArguments {
     var nodesPerMachine: Int?
     @Option(help: "Clearing shards (default 12, but 2 for 'cluster run').") var shards: Int?
     @Option(help: "Replicas of each shard, an odd number (default 3; 1 on fewer nodes).") var replicas: Int?
-    @Option(help: "Cities x data centres in each, as in 3x2 (default: by the number of nodes).") var sites: String?
+    @Option(help: "Cities, as in 3, or 3x2 with two data centres in each (default: by the number of nodes).")
+    var cities: String?
     @Option(help: "Generated participants (default 3000, but 30 for 'cluster run'; 0 for an empty directory).")
     var participants: Int?
     @Option(in: 0...8, help: "HTTPS gateways (default 1). They bring six more participants, usually 3001 to 3006.")
@@ -100,10 +89,14 @@ struct NewClusterOptions: ParsableArguments {
     @Option(help: "The level of the nodes' logs (default info).") var logLevel: Logger.Level?
     @Option(help: "The format of the nodes' logs (default text).") var logFormat: LogFormat?
 
+    /// The key under which a workspace stores `--cities`.
+    private static let storedCities = "--sites"
+
     /// The given flags that an existing cluster cannot change, with their values. That of a file is its text.
     private var fixedFlags: [String: String] {
         let values: [String: (any CustomStringConvertible)?] = [
-            "--nodes": nodes, "--shards": shards, "--replicas": replicas, "--cities": sites,
+            "--nodes": nodes, "--shards": shards, "--replicas": replicas,
+            Self.storedCities: cities.flatMap { SiteGrid($0) }?.description ?? cities,
             "--participants": participants, "--gateways": gateways, "--retained-days": retainedDays,
             "--topology": topology.map { FileStore.read($0) ?? "" }, "--log-level": logLevel?.rawValue,
             "--log-format": logFormat?.rawValue, "--no-authorisation": noAuthorisation ? true : nil,
@@ -122,6 +115,7 @@ struct NewClusterOptions: ParsableArguments {
             "--gateways": state.gateways.count, "--retained-days": topology?.retainedDays,
         ].compactMapValues { $0?.description }
         var others = fixedFlags.filter { ![state.flags?[$0.key], numbers[$0.key]].contains($0.value) }.keys.sorted()
+        others.replace([Self.storedCities], with: ["--cities"])
         if allowFaults == false, state.allowFaults { others.append("--no-allow-faults") }
         guard !others.isEmpty else { return }
         let differences = others.map { flag in numbers[flag].map { "\(flag) (it has \($0))" } ?? flag }
@@ -136,18 +130,18 @@ struct NewClusterOptions: ParsableArguments {
     ) throws -> NewCluster {
         var plan: TopologyPlan
         if let topology {
-            guard nodes == nil, shards == nil, replicas == nil, sites == nil, retainedDays == nil,
+            guard nodes == nil, shards == nil, replicas == nil, cities == nil, retainedDays == nil,
                 nodesPerMachine == nil
             else {
                 throw Failure.usage(
-                    "--topology says nodes, shards, replicas, sites and retained days itself: leave those flags out")
+                    "--topology says nodes, shards, replicas, cities and retained days itself: leave those flags out")
             }
             plan = try TopologyFile.plan(path: topology)
         } else {
             let perMachine = nodesPerMachine ?? 1
             let nodes = nodes ?? 3 * perMachine
             plan = try TopologyPlan(
-                nodes: nodes, shards: shards ?? usualShards, replicas: replicas ?? (nodes < 3 ? 1 : 3), sites: sites,
+                nodes: nodes, shards: shards ?? usualShards, replicas: replicas ?? (nodes < 3 ? 1 : 3), sites: cities,
                 retainedDays: retainedDays ?? Limits.usualRetainedDays, nodesPerMachine: perMachine)
         }
         if let ports { try plan.setPorts(base: ports) }

@@ -42,7 +42,8 @@ struct ClusterUp: AsyncParsableCommand {
     @Option(help: "The name or IP address by which other containers call the gateway (default: only loopback).")
     var gatewayHost: String?
     @Flag(help: "Leave the cluster running in the background, and return.") var detach = false
-    @Flag(help: "Print the status as JSON once the cluster is ready.") var json = false
+    @Flag(help: "Only check and print the topology.") var dryRun = false
+    @OptionGroup var output: OutputOptions
     @OptionGroup var page: ConsoleOptions
 
     private var workspace: Workspace { location.workspace }
@@ -53,6 +54,11 @@ struct ClusterUp: AsyncParsableCommand {
     func run() async throws {
         try page.check()
         if let cpus { try CPULimits.check(cpus: cpus) }
+        if dryRun {
+            guard workspace.hasCluster else { return try cluster.request().topology().preview(to: output) }
+            try cluster.requireMatch(with: workspace)
+            return try workspace.topology().preview(to: output)
+        }
         try await interruptible {
             if detach, !Daemon.isThisProcess { try await Daemon.start() }
             if detach { Daemon.followCommand() }
@@ -77,7 +83,7 @@ struct ClusterUp: AsyncParsableCommand {
                 guard !Task.isCancelled else { throw Abandoned() }
                 isStarted.store(true, ordering: .relaxed)
                 if !detach { Terminal.note("running in the foreground; Ctrl-C stops the cluster") }
-                if !json, exitCode == ExitStatus.ok { Terminal.out(try nextCommands()) }
+                if !output.json, exitCode == ExitStatus.ok { Terminal.out(try nextCommands()) }
                 if detach {
                     Daemon.detach(exitCode: Terminal.exitCode(exitCode), log: workspace.logFile(of: "supervisor"))
                 }
@@ -135,10 +141,10 @@ struct ClusterUp: AsyncParsableCommand {
         // The last node may need a moment longer than the leaders.
         try? await supervisor.awaitHealth(timeout: .seconds(3))
         let status = try await supervisor.status()
-        if json { await page.start(supervisor, report: Terminal.note) }
+        if output.json { await page.start(supervisor, report: Terminal.note) }
         let document = StatusDocument(status: status, workspace: workspace)
-        Terminal.out(json ? JSON.text(document) : status.table(in: workspace))
-        if !json { await page.start(supervisor, report: Terminal.out) }
+        Terminal.out(output.json ? JSON.text(document) : status.table(in: workspace))
+        if !output.json { await page.start(supervisor, report: Terminal.out) }
         if status.health.level == .down { return ExitStatus.down }
         // Without the banks, most payments would time out.
         return status.banks?.isReady == false ? ExitStatus.degraded : ExitStatus.ok
@@ -155,7 +161,7 @@ struct ClusterUp: AsyncParsableCommand {
             guard !isNew, let running = try workspace.supervision()?.runningNodes, !running.isEmpty else { throw error }
             // An existing cluster may only need more time, or `admin recover` after it has lost disks.
             Terminal.note("running: \(running.named). 'suanpan cluster status' shows the cluster")
-            await page.start(supervisor, report: json ? Terminal.note : Terminal.out)
+            await page.start(supervisor, report: output.json ? Terminal.note : Terminal.out)
             return Program.report(error)
         }
     }

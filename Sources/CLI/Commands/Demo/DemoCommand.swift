@@ -22,7 +22,7 @@ struct DemoCommand: AsyncParsableCommand {
     @Option(in: 1_000...999_999, help: "The peak, in payments per second (TPS). A slower machine gets a lower one.")
     var rate = DemoPlan.usual.peak
     @Option(
-        in: DurationOption(seconds: 3)...DurationOption(argument: "1h")!,
+        name: .customLong("for"), in: DurationOption(seconds: 3)...DurationOption(argument: "1h")!,
         help: "How long the peak lasts. The power cut takes a quarter of that.")
     var duration = DurationOption(seconds: Int(DemoPlan.usual.seconds))
     @Flag(help: "Keep the stopped cluster: 2 to 3 GB. After a failure it always stays.") var keep = false

@@ -5,9 +5,34 @@ import SuanpanFaults
 import SuanpanSupervisor
 import SuanpanText
 
+/// `suanpan fault …`: injects one fault at a time into a running cluster.
+struct FaultCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "fault", abstract: "Inject a fault into a running cluster, and heal it.",
+        discussion: """
+            A fault lasts as long as --for says, or until you heal it. 'suanpan chaos run' injects the same faults \
+            under load, and verifies every payment.
+
+            Example:
+              suanpan fault kill 3 --for 1s
+            """,
+        subcommands: [FaultList.self, FaultHeal.self],
+        groupedSubcommands: [
+            CommandGroup(
+                name: "Node",
+                subcommands: [FaultKill.self, FaultPause.self, FaultPowerOff.self, FaultDisk.self, FaultClock.self]),
+            CommandGroup(name: "Network", subcommands: [FaultPartition.self, FaultSlow.self]),
+            CommandGroup(
+                name: "Gateway",
+                subcommands: [
+                    FaultLoseResponse.self, FaultDelayResponse.self, FaultRepeatEvents.self, FaultRefuseRequest.self,
+                ]),
+        ])
+}
+
 struct FaultList: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "faults", abstract: "List the injected faults.",
+        commandName: "list", abstract: "List the injected faults.",
         discussion: """
             Example:
               suanpan fault list
@@ -50,7 +75,7 @@ struct FaultRow: Encodable {
         let end = until.map { "at \($0.timeOfDay.dropLast(4))" }
         return [
             "\(number)", "\(since.date) \(since.timeOfDay.dropLast(4))",
-            end ?? process.map { "with process \($0)" } ?? "by cluster heal", text,
+            end ?? process.map { "with process \($0)" } ?? "by fault heal", text,
         ]
     }
 }
@@ -59,15 +84,16 @@ struct FaultHeal: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "heal", abstract: "End injected faults.",
         discussion: """
-            Stopped nodes start again. Without numbers, so do nodes that have crashed, or that you have killed or \
-            paused by hand. 'cluster status --wait 60s' waits until they have caught up.
+            Stopped nodes start again, and paused ones continue. Without numbers, so do nodes that have crashed, or \
+            that you have killed or paused by hand. 'cluster status --wait 60s' waits until they have caught up.
 
             Examples:
               suanpan fault power-off 3
               suanpan fault heal
             """)
     @OptionGroup var location: WorkspaceOptions
-    @Argument(help: "Numbers from 'fault list' (default: all).") var numbers: [Int] = []
+    @Argument(help: "Numbers of faults, not of nodes, as 'fault list' shows them (default: all).") var numbers: [Int] =
+        []
     @OptionGroup var output: OutputOptions
 
     func run() async throws {

@@ -62,14 +62,14 @@ struct FaultSlow: AsyncParsableCommand {
             """)
     @OptionGroup var links: LinkOptions
     @Option(in: DurationOption.delays, help: "The added one-way latency, as in 30ms.") var delay: DurationOption?
-    @Option(help: "The bandwidth per second, as in 500KB or 1MB.", transform: Self.bytes) var rate: UInt64?
+    @Option(help: "The bandwidth per second, as in 500KB or 1MB.", transform: Self.bytes) var bandwidth: UInt64?
     @OptionGroup var duration: FaultOptions
 
     func run() async throws {
-        guard delay != nil || rate != nil else {
-            throw Failure.usage("no latency and no bandwidth: give --delay 30ms or --rate 1MB")
+        guard delay != nil || bandwidth != nil else {
+            throw Failure.usage("no latency and no bandwidth: give --delay 30ms or --bandwidth 1MB")
         }
-        let pace = Fault.Pace(delayMilliseconds: delay?.wholeMilliseconds ?? 0, bytesPerSecond: rate)
+        let pace = Fault.Pace(delayMilliseconds: delay?.wholeMilliseconds ?? 0, bytesPerSecond: bandwidth)
         try await duration.inject(.slow(links.links(), pace), in: links.options.workspace)
     }
 

@@ -2,6 +2,43 @@ import ArgumentParser
 import SuanpanCommandSupport
 import SuanpanFaults
 
+struct FaultKill: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "kill", abstract: "Crash nodes (SIGKILL).",
+        discussion: """
+            'cluster restart' ends this fault too. The target 'banks' fails all simulated banks, and 'bank:17' one: \
+            their authorisation requests time out. With 'central-bank', no window is settled. 'gateway:1' \
+            crashes a gateway.
+
+            Example:
+              suanpan fault kill leader:1 --for 2s
+            """)
+    @OptionGroup var options: TargetOptions
+    @OptionGroup var duration: FaultOptions
+
+    func run() async throws {
+        try await duration.inject(Fault(.kill, service: options.target) ?? .kill(options.read()), in: options.workspace)
+    }
+}
+
+struct FaultPause: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "pause", abstract: "Pause nodes (SIGSTOP), with their connections open.",
+        discussion: """
+            The target 'gateway:1' pauses a gateway. 'fault heal' lets the processes continue.
+
+            Example:
+              suanpan fault pause 3 --for 2s
+            """)
+    @OptionGroup var options: TargetOptions
+    @OptionGroup var duration: FaultOptions
+
+    func run() async throws {
+        let fault = try Fault(.pause, service: options.target) ?? .pause(options.read())
+        try await duration.inject(fault, in: options.workspace)
+    }
+}
+
 struct FaultPowerOff: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "power-off", abstract: "Simulate a power loss of nodes.",

@@ -10,8 +10,5 @@ struct GenerateCommand: ParsableCommand {
             Example:
               suanpan cluster generate systemd --out units
             """,
-        subcommands: [
-            GenerateAnsible.self, GenerateSystemd.self, GenerateCompose.self, GeneratePrometheus.self,
-            GenerateAlerts.self, GenerateGrafana.self,
-        ])
+        subcommands: [GenerateAnsible.self, GenerateSystemd.self, GenerateCompose.self, GenerateMonitoring.self])
 }

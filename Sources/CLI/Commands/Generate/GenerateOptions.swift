@@ -28,10 +28,8 @@ struct GenerateOptions: ParsableArguments {
         help: "Instead of --dir: the topology.yaml that 'suanpan cluster create' has written.",
         completion: .file(extensions: ["yaml"]))
     var topology: String?
-    @Option(
-        name: .shortAndLong, help: "The folder for the new files (default: one such as ./systemd).",
-        completion: .directory)
-    var output: String?
+    @Option(help: "The folder for the new files (default: one such as ./systemd).", completion: .directory)
+    var out: String?
     @OptionGroup var format: OutputOptions
 
     /// The topology file, as error messages name it.
@@ -66,7 +64,7 @@ struct GenerateOptions: ParsableArguments {
     ///
     /// - Parameter folder: for the files, unless the user names another one.
     func write(_ files: [GeneratedFile], folder: String) throws {
-        let folder = output ?? folder
+        let folder = out ?? folder
         if let old = files.first(where: { access("\(folder)/\($0.name)", F_OK) == 0 }) {
             throw Failure.usage("\(folder)/\(old.name) exists already: remove it, or name another folder with --out")
         }

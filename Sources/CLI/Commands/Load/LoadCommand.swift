@@ -20,8 +20,7 @@ struct LoadCommand: AsyncParsableCommand {
             It includes the bank's time to authorise the payment.
 
             The load sends payments for all institutions whose certificates are in the workspace. Each has a \
-            connection to each node. With --connections N, the load uses one certificate for all of them, like a \
-            service bureau, and N connections.
+            connection to each node. --help-hidden shows the options that tune connections, batches and payments.
 
             A test cluster on other machines runs no simulated banks. Unless you give --mix, the load plays them.
 
@@ -32,25 +31,33 @@ struct LoadCommand: AsyncParsableCommand {
               suanpan load --rate 1000 --for 2s
             """)
     @OptionGroup var location: WorkspaceOptions
-    @Option(help: "Payments per second (TPS), or steps as in 20000:30s,80000:30s (default 10000).") var rate: String?
-    @Flag(help: "Measure the maximum throughput, in a closed loop.") var max = false
-    @Option(in: 1...Limits.maximumRecords, help: "The batch size: the most payments in one request.") var batch = 1
-    @Option(help: "Connections in all, as a service bureau (default: one for each institution and node).")
+    @Option(
+        help: """
+            Payments per second (TPS), steps as in 20000:30s,80000:30s, or max: the maximum throughput, in a closed loop.
+            """)
+    var rate = "10000"
+    @Option(in: 1...Limits.maximumRecords, help: .advanced("The batch size: the most payments in one request."))
+    var batch = 1
+    @Option(help: .advanced("Connections in all, with one certificate for all institutions, like a service bureau."))
     var connections: Int?
     @Option(
         in: 1...1_000_000,
-        help: "With --rate max: the payments in flight; 1 shows the latency of a single one (default 32768).")
+        help: .advanced("With --rate max: the payments in flight; 1 shows the latency of a single one (default 32768).")
+    )
     var inFlight: Int?
     @Option(
         in: 1...1_000_000,
-        help: "The most requests in flight for each shard. Further payments queue, which counts as latency.")
+        help: .advanced("The most requests in flight for each shard. Further payments queue, which counts as latency."))
     var perShard: Int?
-    @Option(in: 1...1_000_000, help: "The same for each connection.") var perConnection: Int?
+    @Option(in: 1...1_000_000, help: .advanced("The same for each connection.")) var perConnection: Int?
     @Option(help: "A warm-up that is not measured, as in 5s.") var warmUp: DurationOption?
     @Option(
-        help: "Who is credited: mix, inside (on the debtor's shard) or across (on another one), over all participants.")
+        help: .advanced(
+            "Who is credited: mix, inside (on the debtor's shard) or across (on another one), over all participants."))
     var credits = LoadCredits.mixed
-    @Option(in: DurationOption(argument: "1ms")!...DurationOption(argument: "2400h")!, help: "How long, as in 5m.")
+    @Option(
+        name: .customLong("for"), in: DurationOption(argument: "1ms")!...DurationOption(argument: "2400h")!,
+        help: "How long, as in 5m.")
     var duration = DurationOption(seconds: 30)
     @Option(
         help: """
@@ -59,10 +66,11 @@ struct LoadCommand: AsyncParsableCommand {
             """)
     var mix: LoadMix?
     @Option(
-        help: """
+        help: .advanced(
+            """
             Which payments the debtor's bank authorises: mix (those that --mix says), always or never. If the cluster \
             has no simulated banks, first start 'suanpan simulate bank'.
-            """)
+            """))
     var authorise = LoadAuthorisations.mixed
     @OptionGroup var resuming: PayerOptions
     @Option(help: "The same seed gives the same payments.") var seed: UInt64 = 1
@@ -71,7 +79,8 @@ struct LoadCommand: AsyncParsableCommand {
     @Option(help: "Write a time series to this file: a line of CSV for each second.", completion: .file()) var series:
         String?
     @Option(
-        help: "Plant patterns of fraud and laundering, and write their key for 'oversight score' to this CSV file.",
+        help: .advanced(
+            "Plant patterns of fraud and laundering, and write their key for 'oversight score' to this CSV file."),
         completion: .file()) var plant: String?
     @OptionGroup var output: OutputOptions
 
@@ -156,13 +165,13 @@ struct LoadCommand: AsyncParsableCommand {
     }
 
     private func plan() throws(Failure) -> LoadPlan {
-        guard !(max && rate != nil) else { throw Failure.usage("give --rate or --rate max, not both") }
-        if inFlight != nil, !max {
+        let isMaximum = rate == "max"
+        if inFlight != nil, !isMaximum {
             throw Failure.usage("--in-flight goes with --rate max: at a rate, payments leave when due")
         }
         let seconds = duration.seconds
-        guard let plan = max ? .maximum(seconds: seconds) : LoadPlan(rate ?? "10000", seconds: seconds) else {
-            throw Failure.usage("--rate '\(rate ?? "")': give payments per second, or steps as in 20000:30s,80000:30s")
+        guard let plan = isMaximum ? .maximum(seconds: seconds) : LoadPlan(rate, seconds: seconds) else {
+            throw Failure.usage("--rate '\(rate)': give payments per second, max, or steps as in 20000:30s,80000:30s")
         }
         if let warmUp, warmUp.seconds >= plan.totalSeconds {
             throw Failure.usage("--warm-up '\(warmUp)': give a time shorter than the load, as in 5s")

@@ -34,7 +34,8 @@ struct OversightReplay: AsyncParsableCommand {
                 > set.csv
               echo 1662000000,alice,bob,52.00,,fan-in,,1 >> set.csv
               suanpan oversight replay set.csv --key key.csv
-            """)
+            """,
+        shouldDisplay: false)
     @OptionGroup var location: WorkspaceOptions
     @Argument(help: "The data set.", completion: .file(extensions: ["csv"])) var file: String
     @Option(help: "Write the labelled accounts to this file, for 'oversight score'.", completion: .file()) var key:
@@ -77,7 +78,8 @@ struct OversightScore: AsyncParsableCommand {
             """)
     @OptionGroup var source: ArchiveOptions
     @Option(help: "The key file.", completion: .file(extensions: ["csv"])) var key: String
-    @Flag(help: "The payments come from 'oversight replay': use the times of their data set.") var replayed = false
+    @Flag(help: .advanced("The payments come from 'oversight replay': use the times of their data set.")) var replayed =
+        false
     @OptionGroup var chosen: RuleOptions
     @OptionGroup var output: OutputOptions
 

@@ -21,7 +21,7 @@ struct ParticipantsCommand: ParsableCommand {
         subcommands: [
             ParticipantsImport.self, ParticipantsList.self, ParticipantsSet.self, ParticipantsCertify.self,
             ParticipantsEndDefault.self, ParticipantsFund.self,
-            ParticipantsWithdraw.self, ParticipantsReservations.self, CancelReservations.self, PositionCommand.self,
+            ParticipantsWithdraw.self, ParticipantsReservations.self, PositionCommand.self,
         ])
 }
 

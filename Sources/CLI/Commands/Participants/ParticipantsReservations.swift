@@ -10,43 +10,26 @@ import SuanpanWire
 
 struct ParticipantsReservations: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "reservations", abstract: "Show the open reservations of a debtor.",
+        commandName: "reservations", abstract: "Show or cancel the open reservations of a debtor.",
         discussion: """
-            Example:
-              suanpan participants reservations 17
-            """)
-
-    @OptionGroup var options: ReservationOptions
-
-    func run() async throws { try await options.run(cancel: false) }
-}
-
-struct CancelReservations: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "cancel-reservations", abstract: "Cancel the open reservations of a debtor.",
-        discussion: """
-            It voids the reservations that wait for the creditor's authorisation, with the operator's \
+            --cancel voids the reservations that wait for the creditor's authorisation, with the operator's \
             certificate. Those that wait for the debtor's own authorisation stay: it can decline them.
 
             Exit codes: 0 done, 2 some outcomes are unknown: run the command again.
 
-            Example:
-              suanpan participants reservations --cancel 17 --instructing 1
+            Examples:
+              suanpan participants reservations 17
+              suanpan participants reservations 17 --instructing 1 --cancel
             """)
 
-    @OptionGroup var options: ReservationOptions
-
-    func run() async throws { try await options.run(cancel: true) }
-}
-
-struct ReservationOptions: ParsableArguments {
     @OptionGroup var location: WorkspaceOptions
     @Argument(help: "The debtor: its id, name, BIC or member id.") var participant: ParticipantOption
     @Option(help: "Only the reservations that this participant has instructed.") var instructing: ParticipantOption?
     @Option(help: "Only the reservation with this id.") var id: PaymentID?
+    @Flag(help: "Cancel these reservations.") var cancel = false
     @Flag(help: "Print a line of JSON for each reservation.") var json = false
 
-    func run(cancel: Bool) async throws {
+    func run() async throws {
         let debtor = try await participant.id(in: location.workspace)
         let instructing = try await instructing?.id(in: location.workspace, flag: "--instructing")
         let (reservations, currency) = try await openReservations(of: debtor)

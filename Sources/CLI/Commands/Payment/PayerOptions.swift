@@ -5,11 +5,12 @@ import SuanpanWorkload
 /// How the payers of a load resume after a failed payment.
 struct PayerOptions: ParsableArguments {
     @Option(
-        help: """
+        help: .advanced(
+            """
             The share of payers who resume after a failure: SHARE, SHARE:GUIDANCE or SHARE:GUIDANCE:TIME, as in \
             0.5:fund:2s. TIME is how long they need. Repeat the option for more kinds of guidance. 0 = everybody gives \
             up (default: 0.3 to 0.7, after 2 to 8 s). Their next payments are a part of --rate.
-            """)
+            """))
     var resume: [String] = []
 
     func behaviour() throws(Failure) -> PayerBehaviour {

@@ -27,7 +27,7 @@ struct PlanCommand: AsyncParsableCommand {
             """)
     @OptionGroup var requirements: PlanFlags
     @Option(
-        in: DurationOption(seconds: 10)...DurationOption(argument: "24h")!,
+        name: .customLong("for"), in: DurationOption(seconds: 10)...DurationOption(argument: "24h")!,
         help: "About how long to measure. Longer trials are less noisy. Default: 5m.")
     var budget: DurationOption?
     @Option(help: "The payments: clearing (most need authorisation) or transfers (none does). Default: clearing.")
@@ -39,19 +39,26 @@ struct PlanCommand: AsyncParsableCommand {
             """, completion: .directory)
     var dir: String?
     @Option(
-        help: "The file for the result; new clusters are made next to it. Default: plan-DATE-TIME.json",
-        completion: .file(extensions: ["json"]))
-    var out: String?
+        help: """
+            The file for the result; new clusters are made next to it. Default: plan-DATE-TIME.json. A name that ends \
+            in .html gets the report with its charts. Repeat the option to name both.
+            """, completion: .file(extensions: ["json", "html"]))
+    var out: [String] = []
     @Option(help: "Forecast from this earlier result, and measure nothing.", completion: .file(extensions: ["json"]))
     var from: String?
-    @Option(help: "Also write the report, a page of HTML, to this file.", completion: .file(extensions: ["html"]))
-    var report: String?
     @OptionGroup var output: OutputOptions
 
+    private var report: String? { out.first { $0.isHTMLName } }
+    private var resultFile: String? { out.first { !$0.isHTMLName } }
+
     func run() async throws {
-        try OutputFile.requireWritable(report, flag: "report")
-        guard from == nil || budget == nil && dir == nil && out == nil && mix == nil else {
-            throw Failure.usage("--from measures nothing: leave out --for, --mix, --dir and --out")
+        guard out.allSatisfy([report, resultFile].contains) else {
+            throw Failure.usage(
+                "--out names too many files: give at most one result, and one report that ends in .html")
+        }
+        try OutputFile.requireWritable(report, flag: "out")
+        guard from == nil || budget == nil && dir == nil && resultFile == nil && mix == nil else {
+            throw Failure.usage("--from measures nothing: leave out --for, --mix and --dir, and let --out end in .html")
         }
         let earlier = try from.map { try Self.plan(at: $0) }
         let requirements = try requirements.read(earlier?.requirements, date: Clocks.wall().milliseconds)
@@ -77,7 +84,7 @@ struct PlanCommand: AsyncParsableCommand {
         let existing = dir.map { Workspace(path: $0) }
         Terminal.workspace = existing?.explicitPath
         let empty = try record(requirements, existing)
-        let file = out ?? "plan-\(Clocks.wall().stamp).json"
+        let file = resultFile ?? "plan-\(Clocks.wall().stamp).json"
         try OutputFile.requireWritable(file, flag: "out")
         let disk = existing?.root ?? file.lastIndex(of: "/").map { String(file[...$0]) } ?? "."
         if existing == nil || existing?.admin.processes != nil {
@@ -109,4 +116,8 @@ struct PlanCommand: AsyncParsableCommand {
         record.conditions["commit"] = Suanpan.commit
         return record
     }
+}
+
+extension String {
+    fileprivate var isHTMLName: Bool { lowercased().hasSuffix(".html") }
 }

@@ -43,8 +43,8 @@ package struct PlanFlags: ParsableArguments {
             try pairs($0, ["cores": 1...1_024, "memory": sizes, "disk": sizes, "network": sizes, "price": 0...10_000])
         })
     var machine: [String: Double]?
-    @Option(help: "The retention of payments after their business day. Default: 2d", transform: days)
-    var retain: Int?
+    @Option(in: Limits.retainedDays, help: "Closed business days whose payments are kept. Default: 2")
+    var retainedDays: Int?
 
     package init() {}
 
@@ -80,7 +80,7 @@ package struct PlanFlags: ParsableArguments {
             // An earlier price was that of another machine.
             new.machine.price = machine["price"]
         }
-        new.retainedDays = retain ?? new.retainedDays
+        new.retainedDays = retainedDays ?? new.retainedDays
         if let average = new.average, average > new.peak {
             throw Failure.usage(
                 "--average \(Int(average)) is above --peak \(Int(new.peak)): give the mean of a whole day")
@@ -110,13 +110,6 @@ private func share(_ text: String, in range: ClosedRange<Double>) throws -> Doub
         throw ValidationError("give \(Int(range.lowerBound))% to \(Int(range.upperBound))%")
     }
     return (value / 100).rounded(places: 8)
-}
-
-private func days(_ text: String) throws -> Int {
-    guard text.hasSuffix("d"), let days = Int(text.dropLast()), Limits.retainedDays.contains(days) else {
-        throw ValidationError("give \(Limits.retainedDays.lowerBound)d to \(Limits.retainedDays.upperBound)d")
-    }
-    return days
 }
 
 /// Reads `cores=8,memory=64G`.

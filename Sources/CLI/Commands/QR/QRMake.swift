@@ -33,7 +33,8 @@ struct QRMake: AsyncParsableCommand {
     var payerCode: String?
     @Option(help: GatewayClient.addressHelp) var gateway: String?
     @Option(help: "Make a payer's code: the participant that runs the payer's wallet.") var wallet: ParticipantOption?
-    @Option(help: "Also draw the code into this file.", completion: .file(extensions: ["svg"])) var svg: String?
+    @Option(name: .customLong("out"), help: "Also draw the code into this SVG file.", completion: .file())
+    var svg: String?
     @OptionGroup var options: PaymentOptions
 
     private struct Order: Encodable {
@@ -61,7 +62,7 @@ struct QRMake: AsyncParsableCommand {
         } else if expiresIn != nil || payerCode != nil {
             throw Failure.usage("--expires-in and --payer-code go with --bill")
         }
-        try OutputFile.requireWritable(svg, flag: "svg")
+        try OutputFile.requireWritable(svg, flag: "out")
         if let merchant {
             let reader = try GatewayClient(as: nil, options, address: gateway)
             defer { reader.close() }

@@ -18,7 +18,8 @@ struct BankCommand: AsyncParsableCommand {
 
             'suanpan cluster up' starts such banks by itself, unless the cluster was made with --no-authorisation. \
             To change their behaviour, first end them with 'suanpan fault kill banks'. All of them keep the same \
-            agreements, in agreements.csv.
+            agreements, in agreements.csv. --help-hidden shows the options for late, repeated and contradictory \
+            responses.
 
             Exit codes: 0 the time of --for is over, 130 interrupted.
 
@@ -34,15 +35,18 @@ struct BankCommand: AsyncParsableCommand {
             "The participants to simulate: 'all' (without FX providers and those of the gateway), or ids as in 104,105."
     )
     var participants = "all"
-    @Option(help: "The participants to leave out, as in 104,105.") var except: String?
+    @Option(help: .advanced("The participants to leave out, as in 104,105.")) var except: String?
     @OptionGroup var responses: BankResponseOptions
-    @Flag(help: "Also respond to requests that are pending already. The nodes scan all retained payments for them.")
+    @Flag(
+        help: .advanced(
+            "Also respond to requests that are pending already. The nodes scan all retained payments for them."))
     var fromStart = false
     @Flag(
-        help: """
+        help: .advanced(
+            """
             Also subscribe to every payment that the banks pay or receive, as real banks do to book it. The result \
             counts them.
-            """)
+            """))
     var bookings = false
     @Option(name: .customLong("for"), help: "How long, as in 60s (default: until Ctrl-C).") var duration:
         DurationOption?
@@ -116,7 +120,7 @@ struct BankCommand: AsyncParsableCommand {
 struct BankResponseOptions: ParsableArguments {
     @Option(help: "The median response time; 0 = at once (default 60ms).")
     var latency: DurationOption?
-    @Option(help: "The p99 of the response time (default 200ms, or as --latency).")
+    @Option(help: .advanced("The p99 of the response time (default 200ms, or as --latency)."))
     var tail: DurationOption?
     @Option(
         help: """
@@ -124,12 +128,15 @@ struct BankResponseOptions: ParsableArguments {
             the option for more reasons (default: 0.04 of a load, for several reasons).
             """, transform: Self.decline)
     var decline: [BankBehaviour.Decline] = []
-    @Option(help: "FROM-TO, as in 10s-20s: an outage, in which requests get no response.", transform: Self.span)
+    @Option(
+        help: .advanced("FROM-TO, as in 10s-20s: an outage, in which requests get no response."), transform: Self.span)
     var outage: Range<Double>?
-    @Option(in: 0...1, help: "The share of responses that come after the timeout.") var late = 0.0
-    @Option(in: 0...1, help: "The share of requests that get a response, and then the opposite one.") var contradict =
+    @Option(in: 0...1, help: .advanced("The share of responses that come after the timeout.")) var late = 0.0
+    @Option(in: 0...1, help: .advanced("The share of requests that get a response, and then the opposite one."))
+    var contradict =
         0.0
-    @Option(name: .customLong("repeat"), in: 0...1, help: "The share of responses that are sent twice.") var repeated =
+    @Option(name: .customLong("repeat"), in: 0...1, help: .advanced("The share of responses that are sent twice."))
+    var repeated =
         0.0
     @Option(help: "The same seed gives the same responses.") var seed: UInt64 = 1
 

@@ -14,7 +14,8 @@ struct IssuerCommand: AsyncParsableCommand {
 
             Example:
               suanpan simulate issuer --listen 127.0.0.1:0
-            """)
+            """,
+        shouldDisplay: false)
 
     @OptionGroup var options: CardNetworkOptions
     @Option(help: "Where to listen, as HOST:PORT; port 0 = any (default: as in the cluster).") var listen: CardAddress?

@@ -2,7 +2,7 @@ import ArgumentParser
 
 struct SimulateCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "simulate", abstract: "Simulate banks, the central bank or a card issuer.",
+        commandName: "simulate", abstract: "Simulate banks or the central bank.",
         discussion: """
             Example:
               suanpan simulate central-bank

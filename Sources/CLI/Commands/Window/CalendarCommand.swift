@@ -17,9 +17,7 @@ struct CalendarCommand: ParsableCommand {
             Example:
               suanpan window calendar
             """,
-        subcommands: [
-            CalendarShow.self, CalendarHold.self, CalendarRelease.self, CalendarOpenNext.self, CalendarConfirm.self,
-        ],
+        subcommands: [CalendarShow.self, CalendarHold.self, CalendarOpenNext.self, CalendarConfirm.self],
         defaultSubcommand: CalendarShow.self)
 
     /// Changes the operator's overrides of business days.
@@ -115,7 +113,7 @@ struct CalendarShow: AsyncParsableCommand {
 
 struct CalendarHold: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "hold", abstract: "Keep the open days open past their hours, until 'release'.",
+        commandName: "hold", abstract: "Keep the open days open past their hours.",
         discussion: """
             A day that has closed never opens again. At most three days are open: a fourth closes the first.
 
@@ -124,9 +122,11 @@ struct CalendarHold: AsyncParsableCommand {
               suanpan window calendar hold --cancel
             """)
     @OptionGroup var location: WorkspaceOptions
+    @Flag(help: "Let days close at their usual hours again.") var cancel = false
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
+        guard !cancel else { return try await release() }
         try await CalendarCommand.changeOverrides(in: location.workspace, output) { overrides, usual in
             // If days are already held open, they stay open.
             overrides.heldFrom =
@@ -134,20 +134,8 @@ struct CalendarHold: AsyncParsableCommand {
         }
         output.remark("open days stay open until 'suanpan window calendar hold --cancel'")
     }
-}
 
-struct CalendarRelease: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "release", abstract: "Let days close at their usual hours again.",
-        discussion: """
-            Example:
-              suanpan window calendar hold --cancel
-            """)
-
-    @OptionGroup var location: WorkspaceOptions
-    @OptionGroup var output: OutputOptions
-
-    func run() async throws {
+    private func release() async throws {
         try await CalendarCommand.changeOverrides(in: location.workspace, output, mayClose: true) { overrides, _ in
             overrides.heldFrom = .none
         }
@@ -202,11 +190,11 @@ struct CalendarConfirm: AsyncParsableCommand {
             """)
     @OptionGroup var location: WorkspaceOptions
     @Option(help: "Today in the calendar's zone, as YYYYMMDD. Do not take it from the nodes' clocks.")
-    var date: BusinessDay
+    var day: BusinessDay
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
-        try await location.workspace.admin.confirm(date: date)
-        output.render(["date": date.compactText], text: "all shards follow their clocks")
+        try await location.workspace.admin.confirm(date: day)
+        output.render(["date": day.compactText], text: "all shards follow their clocks")
     }
 }

@@ -32,6 +32,7 @@ struct SettleCommand: AsyncParsableCommand {
         help: ArgumentHelp("After a loss: book the difference that was shown with this digest.", valueName: "digest"))
     var confirm: String?
     @Option(
+        name: .customLong("out"),
         help: """
             Also write the settlement file of each window: for window 7, 'settlement.csv' becomes settlement-7.csv. \
             With the ending .xml, each currency gets an ISO 20022 message (pacs.009): settlement-7-CNY.xml. \
@@ -53,7 +54,7 @@ struct SettleCommand: AsyncParsableCommand {
             throw Failure.usage(
                 "--confirm \(confirm): a digest has 16 hexadecimal digits. Without --confirm, it is shown")
         }
-        try OutputFile.requireWritable(file, flag: "file")
+        try OutputFile.requireWritable(file, flag: "out")
         var settler = Settler(location.workspace.admin)
         settler.file = file
         settler.timeout = timeout.duration

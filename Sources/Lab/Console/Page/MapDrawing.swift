@@ -56,7 +56,7 @@ struct MapDrawing {
         let labels = city.labels.map { label(of: $0.nodes, at: city.corner + $0.offset) }
         let circles = city.nodes.map { circle(of: $0, at: city.position(of: $0.id)) }
         return """
-            <g class='city' data-key='city \(city.name)'\(button("data-target", "site:\(city.name)", name: city.name))>\
+            <g class='city' data-key='city \(city.name)'\(button("data-target", "city:\(city.name)", name: city.name))>\
             \(title(of: city.name, city.nodes))\
             <rect x='\(city.corner.x)' y='\(city.corner.y)' width='\(city.size.x)' height='\(city.size.y)' rx='14'/>\
             <text x='\(city.middle.x)' y='\(city.corner.y + 23)'>\(city.name.shortened(to: Int(city.size.x / 8)))\
@@ -69,7 +69,7 @@ struct MapDrawing {
     private func label(of nodes: [ClusterStatus.Node], at position: MapLayout.Point) -> Markup {
         let name = nodes[0].dataCentre
         return """
-            <g class='centre' data-key='centre \(name)'\(button("data-target", "site:\(name)", name: name))>\
+            <g class='centre' data-key='centre \(name)'\(button("data-target", "data-centre:\(name)", name: name))>\
             \(title(of: name, nodes))<text x='\(position.x)' y='\(position.y)'>\(name.shortened(to: 13))</text></g>
 
             """

@@ -172,7 +172,7 @@ extension Forecast {
         }
         let days = requirements.retainedDays
         return "suanpan cluster create --nodes \(cluster.nodes) --nodes-per-machine \(cluster.nodesPerMachine) "
-            + "--cities \(cluster.cities)x1 --shards \(cluster.shards)"
+            + "--cities \(cluster.cities) --shards \(cluster.shards)"
             + (cluster.replicas == ClusterShape().replicas ? "" : " --replicas \(cluster.replicas)")
             + (days == Limits.usualRetainedDays ? "" : " --retained-days \(days)")
     }

@@ -246,6 +246,6 @@ package final class PlanStage: TrialCluster {
         guard let free, free < needed else { return nil }
         return .configuration(
             "the disk of \(testbed.isElsewhere ? "a node" : workspace.root) is too small for the next trial: "
-                + "\(free.bytes) are free, and \(needed.bytes) are needed. Free space, or lower the --for")
+                + "\(free.bytes) are free, and \(needed.bytes) are needed. Free space, or shorten --for")
     }
 }

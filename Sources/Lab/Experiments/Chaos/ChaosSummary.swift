@@ -76,7 +76,7 @@ package struct ChaosSummary: Sendable {
             let stopped = rows.flatMap(\.stoppedShards).count
             let counts = [rows.count(where: \.isInjected), rows.count(where: \.lacksEvidence), stopped]
             let times = [outages.median, outages.medianInterval?.lowerBound, outages.medianInterval?.upperBound]
-            return [kind.rawValue] + counts.map(\.grouped)
+            return [kind.name] + counts.map(\.grouped)
                 + (times + [outages.longest]).map { $0.map(Readable.milliseconds) ?? "-" }
         }
         return Table(rows: headings + cells, right: Array(1...7)).text
@@ -87,12 +87,12 @@ package struct ChaosSummary: Sendable {
         kinds.flatMap { kind, rows -> [String] in
             var lines: [String] = []
             if let p99 = Evaluation.Outages(rows.map(\.figures.values)).p99 {
-                lines.append("\(kind.rawValue): 99% of the outages took at most \(Readable.milliseconds(p99)).\n")
+                lines.append("\(kind.name): 99% of the outages took at most \(Readable.milliseconds(p99)).\n")
             }
             // The rule of three: after n trials without a failure, the rate is below 3/n at 95%.
             if let count = flawless(kind), count >= 10 {
                 lines.append(
-                    "\(kind.rawValue): \(count.grouped) faults without a failure. At 95%, the rate of failures is "
+                    "\(kind.name): \(count.grouped) faults without a failure. At 95%, the rate of failures is "
                         + "below \(Fixed(300 / Double(count), 1))%.\n")
             }
             return lines

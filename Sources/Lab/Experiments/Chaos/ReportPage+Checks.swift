@@ -67,7 +67,7 @@ extension ReportPage {
         // The last three gaps apply only if all nodes run on one machine.
         if run.confirmation != nil { gaps.removeLast(3) }
         if !missing.isEmpty {
-            gaps.append("Faults of these kinds: \(missing.map(\.rawValue).joined(separator: ", ")).")
+            gaps.append("Faults of these kinds: \(missing.map(\.name).joined(separator: ", ")).")
         }
         return gaps + BookCheck.Part.allCases.filter { run.mainPath.counts[$0] ?? 0 == 0 }.map { "\($0)s.".sentence }
     }

@@ -37,7 +37,7 @@ extension ReportPage {
                 let affected = run.evaluation.rows.filter { $0.kind == kind && $0.isInjected }
                 let outages = Evaluation.Outages(affected.map(\.figures.values))
                 guard let median = outages.median else { return nil }
-                let name = runs.count == 1 ? kind.rawValue : "\(kind.rawValue), \(run.name)"
+                let name = runs.count == 1 ? kind.name : "\(kind.name), \(run.name)"
                 var row = DotChart.Row(name, outages.values, median: median)
                 row.interval = outages.medianInterval
                 row.limit = run.evaluation.run.scenario.limits[kind]?.outage.map { $0 * 1_000 }

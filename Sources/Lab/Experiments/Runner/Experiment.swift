@@ -117,7 +117,7 @@ package struct Experiment: Sendable {
         }
         if let step = scenario.steps.first(where: { $0.fault.kind.part == .map }) {
             throw Failure.configuration(
-                "'\(step.fault.kind.rawValue)' would change the cluster in \(workspace.root) for good: give the "
+                "'\(step.fault.kind.name)' would change the cluster in \(workspace.root) for good: give the "
                     + "scenario a 'cluster' of its own")
         }
         guard try scenario.traps == nil || workspace.state().allowFaults else {

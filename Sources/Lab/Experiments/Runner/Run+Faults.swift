@@ -190,7 +190,7 @@ extension Run {
     func missed(_ step: Scenario.Step, _ why: String) -> RunRecord.Fault {
         let kind = step.fault.kind
         var fault = RunRecord.Fault(
-            number: step.number, kind: kind, text: kind.rawValue, mechanism: "", nodes: [], begin: clock.now)
+            number: step.number, kind: kind, text: kind.name, mechanism: "", nodes: [], begin: clock.now)
         fault.failure = why
         return fault
     }

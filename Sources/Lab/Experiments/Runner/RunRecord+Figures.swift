@@ -48,7 +48,7 @@ extension RunRecord {
         let before = load.sectionP99Ms?[Section.baseline.rawValue]
         let during = load.sectionP99Ms?[Section.moves.rawValue]
         return zip(mapChanges, times).map {
-            RunFigure("step \($0.number), \($0.kind.rawValue)", $1, .low, Readable.seconds)
+            RunFigure("step \($0.number), \($0.kind.name)", $1, .low, Readable.seconds)
         }
             + [
                 RunFigure("all moves", times.count > 1 ? times.reduce(0, +) : nil, .low, Readable.seconds),

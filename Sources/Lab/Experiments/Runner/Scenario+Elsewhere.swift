@@ -37,7 +37,7 @@ extension Scenario {
         if subscribers == Self.mainPath.subscribers { fitted.subscribers = nil }
         let shape = [
             cluster.nodes.counted("node"), cluster.nodesPerMachine.map { "\($0) on a machine" },
-            cluster.sites.map { "sites \($0)" }, cluster.shards.counted("shard"), cluster.replicas.counted("replica"),
+            cluster.sites.map { "cities \($0)" }, cluster.shards.counted("shard"), cluster.replicas.counted("replica"),
         ]
         let parts = [
             "'cluster' (\(shape.compactMap { $0 }.joined(separator: ", ")))", windows.map { "'windows' (\($0) s)" },
@@ -61,15 +61,19 @@ extension Scenario {
 
     private func obstacle(to fault: Fault, in status: ClusterStatus) -> String? {
         let kind = fault.kind
-        if kind.part == .map { return "'\(kind.rawValue)' would change it for good" }
+        if kind.part == .map { return "'\(kind.name)' would change it for good" }
         if kind.needsNodesHere {
             let owner = kind == .centralBank ? "settlement agent" : kind.needsGateways ? "gateways" : "nodes' machines"
-            return "'\(kind.rawValue)' needs control of the \(owner)"
+            return "'\(kind.name)' needs control of the \(owner)"
         }
         for target in fault.targets {
             // A shard may be in an election now. Its fault waits for a leader.
             do { _ = try target.nodes(in: status) } catch { if error.code == .usage { return error.description } }
-            guard case .site = target, let cities = cluster.map({ Set($0.places.map(\.city)).count }) else { continue }
+            switch target {
+            case .city, .dataCentre: break
+            default: continue
+            }
+            let cities = cluster.map { Set($0.places.map(\.city)).count } ?? 0
             if Set(status.nodes.map(\.city)).count < cities { return "'\(target)' is meant as one of \(cities) cities" }
         }
         guard let cluster else { return nil }
@@ -81,7 +85,7 @@ extension Scenario {
         guard needsShape ? (nodes, replicas) != (cluster.nodes, cluster.replicas) : replicas < cluster.replicas else {
             return nil
         }
-        return "'\(kind.rawValue)' is meant for \(cluster.nodes.counted("node")) with "
+        return "'\(kind.name)' is meant for \(cluster.nodes.counted("node")) with "
             + "\(cluster.replicas.counted("replica")), not \(nodes) with \(replicas)"
     }
 }

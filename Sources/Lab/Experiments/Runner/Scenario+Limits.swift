@@ -17,7 +17,7 @@ extension Scenario {
             throw refusal("credits", "there is only one shard, and no window closes", "add 'windows: 2s'")
         }
         for kind in Fault.Kind.allCases where limits[kind] != nil {
-            let name = kind.rawValue
+            let name = kind.name
             guard steps.contains(where: { $0.fault.kind == kind }) else {
                 throw refusal(name, "the scenario has no such fault", "add one to 'faults'")
             }

@@ -43,7 +43,7 @@ extension ActiveFault {
         // The experiment changes the day itself.
         case .day: self.init(kind: .day, nodes: [], text: "change of the business day")
         case .addNode, .decommission, .rebalance, .recover, .upgrade:
-            throw .usage("'\(fault.kind.rawValue)' cannot be healed: type 'suanpan cluster \(fault.kind.rawValue)'")
+            throw .usage("'\(fault.kind.name)' cannot be healed: type 'suanpan admin \(fault.kind.name)'")
         case .partition(.clients(let target)):
             let links = try FaultyLinks(.clients(target), in: status)
             var faults = NodeFaults()

@@ -22,15 +22,20 @@ extension Target {
                 )
             }
             return ids
-        case .site(let name):
-            let sites = Site.distinct(status.nodes.map(\.site))
-            let wanted = name.lowercased()
-            let byNumber = Int(name).flatMap { sites.indices.contains($0 - 1) ? sites[$0 - 1] : nil }
-            let nodes = status.nodes.filter { node in
-                node.city.lowercased() == wanted || node.dataCentre.lowercased() == wanted || node.site == byNumber
-            }
+        case .city(let name):
+            let nodes = status.nodes.filter { $0.city.lowercased() == name.lowercased() }
             guard !nodes.isEmpty else {
-                throw .usage("there is no site '\(name)': sites are \(sites.map(\.dataCentre).joined(separator: ", "))")
+                let known = Set(status.nodes.map(\.city)).sorted().joined(separator: ", ")
+                throw .usage("there is no city '\(name)': cities are \(known)")
+            }
+            return nodes.map(\.id)
+        case .dataCentre(let name):
+            let sites = Site.distinct(status.nodes.map(\.site))
+            let byNumber = zip(1..., sites).first { $0.0 == Int(name) }?.1
+            let nodes = status.nodes.filter { $0.dataCentre.lowercased() == name.lowercased() || $0.site == byNumber }
+            guard !nodes.isEmpty else {
+                let known = sites.map(\.dataCentre).joined(separator: ", ")
+                throw .usage("there is no data centre '\(name)': data centres are \(known)")
             }
             return nodes.map(\.id)
         case .machine(let name):

@@ -115,8 +115,9 @@ extension ClusterStatus {
                 level: .down, reasons: [isElsewhere == true ? elsewhere : "no node is running: suanpan cluster up"])
         }
         var reasons = splitReasons + certificateReasons
+        let restart = "suanpan cluster restart NODES"
         let cures: [(NodeState, String?)] = [
-            (.stopped, "restart"), (.paused, "unpause"), (.unresponsive, "restart"), (.starting, nil),
+            (.stopped, restart), (.paused, "suanpan fault heal"), (.unresponsive, restart), (.starting, nil),
         ]
         for (state, command) in cures {
             reasons += line(state.rawValue, command) {
@@ -199,13 +200,13 @@ extension ClusterStatus {
     }
 
     /// One line for all nodes with the same problem: the nodes, and the command that fixes it. Without a command, it
-    /// resolves by itself.
+    /// resolves by itself. `NODES` in the command stands for their numbers.
     private func line(_ problem: String, _ command: String? = nil, where hasProblem: (Node) -> Bool) -> [String] {
         let ids = accepted.filter(hasProblem).map(\.id)
         guard !ids.isEmpty else { return [] }
         let elsewhere =
             isElsewhere == true ? "check the network, and \(ids.count == 1 ? "its machine" : "their machines")" : nil
-        let advice = command.map { elsewhere ?? "suanpan cluster \($0) \(ids.target)" } ?? "wait"
+        let advice = command.map { elsewhere ?? $0.replacing("NODES", with: ids.target) } ?? "wait"
         return ["\(ids.named) \(ids.count == 1 ? "is" : "are") \(problem): \(advice)"]
     }
 

@@ -117,7 +117,7 @@ function patch(old, fresh) {
 const nodeFaults = [
   ['Kill', 'The process ends at once.', 'Kill', at => ({kill: at})],
   ['Pause', 'The process is suspended. Its connections stay open.', 'Pause', at => ({pause: at})],
-  ['Power off', 'The machine stops responding, and its process is lost.', 'Power off', at => ({powerOff: at})],
+  ['Power off', 'The machine stops responding, and its process is lost.', 'Power off', at => ({'power-off': at})],
   ['Restart', 'The process shuts down gracefully, and starts again.', 'Restart', at => ({restart: at})],
   ['Partition', 'No message passes to other nodes, or from them.', 'Partition', at => ({partition: at})],
   ['Slow links', 'Messages between nodes take 50 ms longer.', 'Slow the links of',
@@ -133,10 +133,10 @@ const linkFaults = [
     (from, to) => ({reset: {from, to}})],
 ];
 const bankFaults = [
-  ['Outage', 'The simulated bank responds to no authorisation request.', 'Stop', bank => ({bank})],
+  ['Outage', 'The simulated bank responds to no authorisation request.', 'Stop', id => ({kill: `bank:${id}`})],
 ];
 /** These work on every cluster. The others need nodes that take faults. */
-const processFaults = ['kill', 'pause', 'powerOff', 'restart'];
+const processFaults = ['kill', 'pause', 'power-off', 'restart'];
 
 /** What the dialog's button sends: the path and the body. */
 let command = null;
