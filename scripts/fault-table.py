@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Injects each kind of fault into one node or one link, and prints what it costs, as a table for the chaos guide.
+"""Injects each kind of fault into one node or one link, and prints what it costs, for docs/reference/scenarios.md.
 
   scripts/fault-table.py .build/release/suanpan               all faults, about a quarter of an hour
   scripts/fault-table.py .build/release/suanpan kill slow     the faults that contain one of these words

@@ -97,6 +97,8 @@ nav:
       - reference/files.md
       - reference/scenarios.md
       - reference/journal.md
+      - reference/measurements.md
+      - reference/plan.md
       - reference/metrics.md
       - reference/rules.md
       - reference/openapi.md

@@ -165,7 +165,7 @@ package struct Scenario: Codable, Hashable, Sendable {
     package var longestP99: Double?
     /// The longest delay of credits between shards, and of a window's closing, in seconds. `nil` = the usual limit.
     package var longestCreditDelay: Double?
-    /// True if the run may shed load, but must not collapse (docs/operating/verdicts.md).
+    /// True if the run may shed load, but must not collapse (docs/reference/measurements.md).
     package var forbidsCollapse = false
     /// True if faults may take away a shard's quorum permanently. The shard may then stop, but must never be wrong.
     package var mayStop = false

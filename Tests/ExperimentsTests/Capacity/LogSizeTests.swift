@@ -7,7 +7,7 @@ struct LogSizeTests {
     private let log = StorageCost.Log()
 
     private func guide(_ name: String) throws -> String {
-        let file = URL(filePath: "../../../docs/operating/\(name).md", relativeTo: URL(filePath: #filePath))
+        let file = URL(filePath: "../../../docs/\(name).md", relativeTo: URL(filePath: #filePath))
         return try String(contentsOf: file, encoding: .utf8).replacing(/(\d),(\d)/) { "\($0.1)\($0.2)" }
     }
 
@@ -19,7 +19,7 @@ struct LogSizeTests {
 
     private func gigabytesADay(at rate: Double) -> Double { log.bytes(at: rate) * 86_400 / 1e9 }
 
-    @Test(arguments: ["deployment", "capacity-planning"])
+    @Test(arguments: ["operating/deployment", "reference/plan"])
     func theGuidesHaveTheFiguresOfTheFormula(name: String) throws {
         let page = try guide(name)
         let expected = try row("TPS of a node's shards", in: page).map { gigabytesADay(at: $0).rounded() }
@@ -27,7 +27,7 @@ struct LogSizeTests {
     }
 
     @Test func theFormulaIsQuotedAndFitsRealNodes() throws {
-        let page = try guide("capacity-planning")
+        let page = try guide("reference/plan")
         let half = Int(log.mostWrites / StorageCost.Log.writesPerPayment)
         #expect(page.contains("\(Int(log.mostWrites)) × TPS / (TPS + \(half))"))
         #expect(page.contains("\(Int(log.perPayment)) × TPS + \(Int(StorageCost.Log.perWrite)) × writes"))

@@ -3,7 +3,7 @@ import SuanpanExperiments
 import SuanpanFaults
 import Testing
 
-/// The definitions of docs/operating/verdicts.md, with figures at their edges.
+/// The definitions of docs/reference/measurements.md, with figures at their edges.
 @Suite("What a fault has done")
 struct EvaluationRowTests {
     private func row(_ change: (inout RunRecord) -> Void) -> Evaluation.Row {

@@ -13,7 +13,7 @@ package enum StorageCost {
     }
 
     /// What a node appends to its log. Each write is padded to whole blocks, so at low rates the log is mostly padding.
-    /// docs/operating/capacity-planning.md compares this formula with real nodes.
+    /// docs/reference/plan.md compares this formula with real nodes.
     package struct Log: Sendable {
         /// The headers and the padding of a write that has more than one block.
         package static let perWrite = 3_000.0
