@@ -300,7 +300,7 @@ lose_all_disks() {
     quietly kubectl delete persistentvolumeclaims --all
     quietly helm install "${demo[@]}"
     await says "not ready" kubectl logs -l app.kubernetes.io/component=bootstrap
-    quietly says "never founded again" kubectl logs -l app.kubernetes.io/component=bootstrap
+    quietly says "never bootstrapped again" kubectl logs -l app.kubernetes.io/component=bootstrap
     for node in 1 2 3; do
         await says event=node_waiting kubectl logs "suanpan-node-$node-0"
         refused "No such file" kubectl exec "suanpan-node-$node-0" -- ls /var/lib/suanpan/data/identity

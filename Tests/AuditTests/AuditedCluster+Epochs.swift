@@ -8,21 +8,21 @@ extension AuditedCluster {
     /// Does what `admin recover` and the new leaders do.
     ///
     /// - Parameter kept: the last entry that is left of each lost shard.
-    func beginEpoch(keeping kept: [Int: LogIndex] = [:], recalls: Bool = true) throws {
+    func beginEpoch(keeping kept: [Int: LogIndex] = [:], resyncs: Bool = true) throws {
         term = Term.start(of: term.epoch.next).next
         for (shard, index) in kept.sorted(by: { $0.key < $1.key }) { try goBack(shard, to: index) }
-        enterEpoch(recalls: recalls)
+        enterEpoch(resyncs: resyncs)
     }
 
-    /// All shards log their first entry of the term's epoch. Then the directory recalls what it has lost.
-    func enterEpoch(recalls: Bool = true) {
+    /// All shards log their first entry of the term's epoch. Then the directory resyncs from them.
+    func enterEpoch(resyncs: Bool = true) {
         for shard in 1...shardCount { commit(shard) { _ in } }
-        guard recalls else { return }
-        var recall = Recall()
-        for ledger in ledgers { recall.add(ledger.recallPage(after: directoryLedger.lastKeptVersion, from: 0)) }
-        let changes = recall.changes(for: directoryLedger, after: directoryLedger.lastKeptVersion)
+        guard resyncs else { return }
+        var resync = DirectoryResync()
+        for ledger in ledgers { resync.add(ledger.resyncPage(after: directoryLedger.lastKeptVersion, from: 0)) }
+        let changes = resync.changes(for: directoryLedger, after: directoryLedger.lastKeptVersion)
         if !changes.isEmpty { commitDirectory(changes) }
-        commitDirectory { $0.add(recall.begins) }
+        commitDirectory { $0.add(resync.begins) }
         for shard in 1...shardCount { sendDirectory(shard) }
     }
 

@@ -70,7 +70,7 @@ extension AuditedCluster {
         nodes[at].log.appendLogStart(shard: id, index: indexes[shard], term: term, membership: membership)
     }
 
-    /// The quorum is lost for good: an operator makes one replica the only voter, and the next incarnations of all
+    /// The quorum is permanently lost: an operator makes one replica the only voter, and the next incarnations of all
     /// others learners.
     func recover(on survivor: Int) {
         settle()

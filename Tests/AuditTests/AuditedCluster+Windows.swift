@@ -40,7 +40,7 @@ extension AuditedCluster {
     /// Nothing new happens, until every credit is posted and all windows before the open one are closed.
     func rest() {
         for _ in 0..<12 {
-            for shard in 1...shardCount { commit(shard, flush: true) { exchange(shard, &$0) } }
+            for shard in 1...shardCount { commit(shard, flush: true) { addCredits(shard, &$0) } }
         }
     }
 

@@ -300,7 +300,7 @@ final class AuditedCluster {
         for shard in 1...shardCount {
             let records = records(shard, count) + (withCash ? cash(shard) : [])
             let decisions = commit(shard, flush: true, to: chosen) { builder in
-                self.exchange(shard, &builder)
+                self.addCredits(shard, &builder)
                 for record in records { builder.append(record) }
             }
             for (record, decision) in zip(records, decisions) { journal(record, decision) }
@@ -309,7 +309,7 @@ final class AuditedCluster {
     }
 
     /// Adds what this shard owes the streams: batches that others closed, confirmations of what they applied.
-    func exchange(_ shard: Int, _ builder: inout EntryBuilder) {
+    func addCredits(_ shard: Int, _ builder: inout EntryBuilder) {
         for other in 1...shardCount where other != shard {
             let (me, them) = (ShardID(UInt16(shard)), ShardID(UInt16(other)))
             var cursor = ledger(shard).incomingCursor(from: them)

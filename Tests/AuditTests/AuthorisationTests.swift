@@ -180,7 +180,7 @@ private final class Banks {
         for shard in 1...cluster.shardCount {
             let records = cluster.records(shard, 12).map(asking) + waiting[shard].flatMap(answers)
             let decisions = cluster.commit(shard, flush: true) { builder in
-                cluster.exchange(shard, &builder)
+                cluster.addCredits(shard, &builder)
                 for record in records { builder.append(record) }
             }
             for (record, decision) in zip(records, decisions) where decision.status == .decided {

@@ -21,7 +21,7 @@ struct BackupTests {
     ///   - checkpoint: shard 1 has only this checkpoint, and the entries after it.
     private func backUp(silent: UInt16? = nil, checkpoint: LogIndex = .zero) throws {
         cluster.settle()
-        var map = ClusterMap(cluster.topology, founding: 7)
+        var map = ClusterMap(cluster.topology, bootstrapID: 7)
         map.number = Term.start(of: cluster.term.epoch).next.rawValue
         let now = MonotonicTime(0)
         let follower = try BackupFollower(
@@ -49,7 +49,7 @@ struct BackupTests {
         switch request.part {
         case _ where request.mapNumber < map.number: reply.bytes = map.slab
         case .base:
-            let runs = cluster.runs[0, default: [:]].keys.sorted().compactMap { file -> RunName? in
+            let runs = cluster.runs[0, default: [:]].keys.sorted().compactMap { file -> SortedRunName? in
                 if case .run(let name) = FileName(file), name.shard == shard { name } else { nil }
             }
             reply.bytes =
@@ -172,9 +172,9 @@ struct BackupTests {
         files.remove(name)
         expect(.invalid, "A file is missing")
         files.files = good
-        var other = ClusterMap(cluster.topology, founding: 8)
+        var other = ClusterMap(cluster.topology, bootstrapID: 8)
         other.number = 2
         try files.save(other)
-        expect(.invalid, "another founding")
+        expect(.invalid, "another bootstrap")
     }
 }

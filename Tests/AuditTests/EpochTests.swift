@@ -81,7 +81,7 @@ struct EpochTests {
         #expect(report.checkpointsCompared == 3 && report.imbalance == 0)
     }
 
-    /// The money is on its way while the totals have not arrived, and the directory has not recalled its changes.
+    /// The money is on its way while the totals have not arrived, and the directory has not resynced.
     @Test func anEpochThatIsNotFinished() throws {
         let cluster = AuditedCluster(seed: 7, rounds: 5)
         let kept = cluster.indexes
@@ -202,7 +202,7 @@ struct EpochTests {
         for _ in 0..<2 { cluster.commit(1) { _ in } }
         let lost = cluster.decide(payment)
         cluster.journal(payment, lost)
-        try cluster.beginEpoch(keeping: [1: index], recalls: false)
+        try cluster.beginEpoch(keeping: [1: index], resyncs: false)
         // The repeat has the same position, and another outcome.
         payment.amount = 0
         let repeated = cluster.decide(payment)

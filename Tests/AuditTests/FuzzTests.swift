@@ -57,7 +57,7 @@ struct FuzzTests {
         for shard in 0...3 {
             var builder = EntryBuilder()
             if shard > 0 {
-                cluster.exchange(shard, &builder)
+                cluster.addCredits(shard, &builder)
                 for record in cluster.records(shard, 3) { builder.append(record) }
             } else {
                 _ = builder.add(DirectoryChangeRequest(changes: [.participant(cluster.population.participants[3])]))

@@ -177,7 +177,7 @@ struct HistoryTests {
     }
 }
 
-/// Unsafe recovery: one replica continues because the others are lost for good.
+/// Unsafe recovery: one replica continues because the others are permanently lost.
 struct RecoveredTests {
     private func cluster() -> AuditedCluster {
         let cluster = AuditedCluster(seed: 31, rounds: 10)

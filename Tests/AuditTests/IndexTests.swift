@@ -178,11 +178,13 @@ struct IndexTests {
         #expect(report.text.contains("may have been decided before"), "\(report.text)")
     }
 
-    // MARK: Runs
+    // MARK: Sorted runs
 
     /// Writes all runs, and one more that merges them on the first node.
     @discardableResult
-    private func merge(_ kind: RunKind, edit: (inout AuditedCluster.RunContent) -> Void = { _ in }) -> String {
+    private func merge(_ kind: SortedRunKind, edit: (inout AuditedCluster.SortedRunContent) -> Void = { _ in })
+        -> String
+    {
         cluster.writeRuns(shard)
         return cluster.writeRun(kind, shard, of: cluster.released[shard]!, on: [0], edit: edit)
     }

@@ -163,7 +163,7 @@ struct InvalidTests {
 
     @Test func aBatchThatIsCreditedTwice() {
         let cluster = cluster()
-        cluster.commit(1) { cluster.exchange(1, &$0) }
+        cluster.commit(1) { cluster.addCredits(1, &$0) }
         let lines = cluster.ledger(2).unconfirmedBatches(to: ShardID(1)).last!.lines
         let again = cluster.forgedBatch(from: 2, to: 1, lines)
         cluster.forge(1) { $0.add(again) }

@@ -10,7 +10,7 @@ struct MoveTests {
     private let cluster = AuditedCluster(nodes: 6, shards: 2, seed: 51, rounds: 3, voters: 3)
 
     private var nextMap: ClusterMap {
-        var map = cluster.directoryLedger.map ?? ClusterMap(cluster.topology, founding: 5)
+        var map = cluster.directoryLedger.map ?? ClusterMap(cluster.topology, bootstrapID: 5)
         map.number += 1
         map.topology.placements[1].nodes = cluster.awake.map { cluster.nodes[$0].log.me.node }
         map.topology.distances = [CityDistance(from: "city1", to: "city2", milliseconds: 9)]

@@ -51,7 +51,7 @@ struct RetentionTests {
         let cluster = cluster(seed: 8)
         cluster.expire()
         cluster.journal = []
-        cluster.commit(1) { cluster.exchange(1, &$0) }
+        cluster.commit(1) { cluster.addCredits(1, &$0) }
         let forged = cluster.forgedBatch(
             from: 2, to: 1, cluster.ledger(2).unconfirmedBatches(to: ShardID(1)).last!.lines)
         cluster.forge(1) { $0.add(forged) }

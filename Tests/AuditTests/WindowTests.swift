@@ -160,7 +160,7 @@ struct InvalidWindowTests {
         let real = try #require(cluster.ledger(2).unconfirmedBatches(to: ShardID(1)).last)
         let other = try #require(cluster.ledger(3).unconfirmedBatches(to: ShardID(1)).last)
         #expect(real.lineCount > 0 && real.completeThrough == WindowID(1) && other.completeThrough == WindowID(1))
-        for shard in 2...3 { cluster.commit(shard) { cluster.exchange(shard, &$0) } }
+        for shard in 2...3 { cluster.commit(shard) { cluster.addCredits(shard, &$0) } }
         cluster.forge(1) { $0.add(cluster.enlarged(real)) }
         cluster.forge(1) { $0.add(other) }
         expectInvalid("its net positions sum to CNY 10.00, not to 0")

@@ -147,19 +147,19 @@ struct MapTests {
         #expect(publisher.node >= 3 && publisher.next == Ordinal(9) && world.refusedFeeds.isEmpty)
     }
 
-    @Test("and sends no payment to a node of another founding")
-    func otherFounding() throws {
+    @Test("and sends no payment to a node of another bootstrap")
+    func otherBootstrap() throws {
         var world = small(isLazy: true)
         world.lead(1, 0)
         world.submit(1)
         world.step(50)
         try #require(world.isAccepted(1) && world.cluster.nodes[1].submits == 0)
-        world.cluster.nodes[1].founding = 2
+        world.cluster.nodes[1].bootstrapID = 2
         world.lead(1, 1)
         world.submit(2)
         world.step(200)
         #expect(!world.isAccepted(2) && world.cluster.nodes[1].submits == 0)
-        #expect(world.refusedConnections.first?.message.contains("another founding") == true)
+        #expect(world.refusedConnections.first?.message.contains("another bootstrap") == true)
     }
 
     @Test("and sends no payment to a node of a sibling epoch, even of a higher one", arguments: UInt16(1)...2)
@@ -189,18 +189,18 @@ struct MapTests {
         world.lead(1, 1)
         world.submit(1)
         world.subscribe(from: 5)
-        call(FoundRequest(.inspect, to: NodeID(1)), &world)
+        call(BootstrapRequest(.inspect, to: NodeID(1)), &world)
         world.step(50)
         #expect(world.isAccepted(1) && world.cluster.nodes[0].submits == 0 && world.refusedConnections.isEmpty)
         #expect(world.cluster.publisher(of: ShardID(1))?.node == 1)
-        #expect(world.calls.first?.result.reply(as: FoundReply.self)?.state == .empty)
+        #expect(world.calls.first?.result.reply(as: BootstrapReply.self)?.state == .empty)
     }
 
     @Test("and notices that a newcomer has joined, although its connection never ended")
     func silentNewcomer() {
         var world = small(isLazy: true)
         world.cluster.nodes[0].isNewcomer = true
-        call(FoundRequest(.inspect, to: NodeID(1)), &world)
+        call(BootstrapRequest(.inspect, to: NodeID(1)), &world)
         world.step(50)
         world.cluster.nodes[0].isNewcomer = false
         world.lead(1, 0)

@@ -10,7 +10,7 @@ final class ScriptedCluster {
         var isUp = true
         var hasOtherTopology = false
         var isNewcomer = false
-        var founding: UInt64 = 1
+        var bootstrapID: UInt64 = 1
         /// `nil` = the cluster's.
         var map: ClusterMap?
         /// Reads and sends nothing; its connections stay open.
@@ -53,7 +53,7 @@ final class ScriptedCluster {
 
     init(topology: ClusterTopology) {
         self.topology = topology
-        map = ClusterMap(topology, founding: 1)
+        map = ClusterMap(topology, bootstrapID: 1)
         nodes = topology.nodes.map { _ in Node() }
         leaders = topology.placements.map { placement in
             topology.nodes.firstIndex { $0.id == placement.preferredLeader }
@@ -113,7 +113,7 @@ final class ScriptedCluster {
                 Hello(cluster: topology.cluster, side: .newcomer, name: "scripted").encode(request: 0, into: &$0)
             }
         case .found:
-            let state = FoundReply(node: topology.nodes[node].id, state: .empty, founding: 0)
+            let state = BootstrapReply(node: topology.nodes[node].id, state: .empty, bootstrapID: 0)
             reply(connection, at: node) { state.encode(request: header.request, into: &$0) }
         case .cluster:
             mapRequests += 1
@@ -127,7 +127,7 @@ final class ScriptedCluster {
         case .hello:
             let number = (nodes[node].map ?? map).number
             let replica = ReplicaID(topology.nodes[node].id.rawValue)
-            let digest = TopologyDigest(map.fixed, founding: nodes[node].founding)
+            let digest = TopologyDigest(map.fixed, bootstrapID: nodes[node].bootstrapID)
             var hello = Hello(
                 cluster: topology.cluster, side: .node, replica: replica, name: "scripted", mapNumber: number,
                 digest: digest)

@@ -28,7 +28,7 @@ extension RealProcesses {
         try eventually("three nodes that wait on empty disks") { starts == 3 }
         try cluster.mustRun(["cluster", "init"])
         for node in nodes {
-            try eventually("a founded node") { node.error.contains("event=started") }
+            try eventually("a started node") { node.error.contains("event=started") }
             node.signal(SIGTERM)
             #expect(try node.wait().code == 0)
         }

@@ -68,7 +68,7 @@ extension TimedProcesses {
         let conflict = await #expect(throws: ClientError.self) { try await payer.pay(other) }
         guard case .idConflict = conflict else { throw Failure("\(String(describing: conflict))") }
 
-        // The payee stops after each batch with events, and resumes from the stored text.
+        // The payee stops after each batch with events, and continues from the stored text.
         let payee = try await cluster.connect(as: 2)
         var (stored, received) = ("\(FeedCursor.start(of: payee.topology))", [TransactionID]())
         while received.count < payments.count {

@@ -63,9 +63,9 @@ extension RealProcesses {
         for file in (1...3).map({ "node-\($0)/node.yaml" }) {
             try cluster.put(file, cluster.text(file).replacing(/metrics: .*\n/, with: ""))
         }
-        let founders = try (1...3).map(start)
+        let firstNodes = try (1...3).map(start)
         try cluster.mustRun(["cluster", "init"])
-        for founder in founders { founder.end() }
+        for node in firstNodes { node.end() }
         try Data("192.0.2.2 node-2\n192.0.2.3 node-3\n".utf8).write(to: URL(fileURLWithPath: hosts))
         let node = try start(1)
         try eventually("node 1 listens") {
@@ -92,7 +92,7 @@ final class Machines {
     /// TEST-NET-1 (RFC 5737): nobody's.
     private var addresses = [1: "192.0.2.1", 2: "192.0.2.2", 3: "192.0.2.3"]
 
-    /// Runs the nodes from the cluster's directory, and founds the cluster.
+    /// Runs the nodes from the cluster's directory, and bootstraps the cluster.
     ///
     /// - Parameter hasServiceManager: whether a node that ends starts again. Then no signal reaches the nodes.
     init(of cluster: LocalCluster, hasServiceManager: Bool = false) throws {

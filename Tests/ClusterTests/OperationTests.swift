@@ -23,13 +23,13 @@ extension RealProcesses {
         #expect(cluster.processes.isEmpty)
     }
 
-    @Test func aClusterIsFoundedOnce() throws {
+    @Test func aClusterIsBootstrappedOnce() throws {
         let cluster = try LocalCluster(ownNetwork: true)
         defer { cluster.end() }
         try cluster.mustRun([
             "cluster", "create", "--nodes", "3", "--shards", "1", "--participants", "0", "--gateways", "0",
         ])
-        let unfounded = cluster.text("cluster.json")
+        let beforeInit = cluster.text("cluster.json")
         func start(_ node: Int) throws -> Child {
             let file = "\(cluster.directory)/node-\(node)/node.yaml"
             let child = try cluster.launch([LocalCluster.binary(), "node", "--config", file])
@@ -53,7 +53,7 @@ extension RealProcesses {
         try eventually("a link") { nodes.contains { $0.error.contains("event=peer_connected") } }
         #expect(try cluster.run("cluster", "init").failure == .alreadyFounded)
         // The nodes know it too.
-        try cluster.put("cluster.json", unfounded)
+        try cluster.put("cluster.json", beforeInit)
         #expect(try cluster.run("cluster", "init").failure == .alreadyFounded)
 
         try stop(nodes)

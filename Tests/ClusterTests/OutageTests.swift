@@ -120,7 +120,7 @@ extension RealProcesses {
         try eventually("node 3 has a new disk") { try cluster.report(of: cluster.node(3))?.incarnation ?? 0 >= 2 }
         try cluster.awaitCaughtUp()
 
-        // Two disks are lost for good; a third one that still has data has to be looked at first.
+        // Two disks are permanently lost; a third one that still has data has to be looked at first.
         for node in [1, 2, 3] { try cluster.kill(.node(node)) }
         let (data, moved) = ("\(cluster.path)/node-1/data", "\(cluster.path)/node-1/moved")
         try FileManager.default.moveItem(atPath: data, toPath: moved)

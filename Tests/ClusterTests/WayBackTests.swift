@@ -46,7 +46,7 @@ extension RealProcesses {
     @Test func upRestartsNodesThatLagBehindTheClockOfTheirMachine() throws {
         let cluster = try LocalCluster.up(nodes: 1, shards: 1, "--replicas", "1", "--allow-faults")
         defer { cluster.end() }
-        // A node that followed an injected jump would close the business day for good.
+        // A node that followed an injected jump would close the business day permanently.
         try cluster.mustRun(["fault", "clock", "1", "--ahead", "15h"])
         try cluster.awaitHealth("degraded: the clock of node 1 has jumped by ", code: 4)
         let first = try cluster.node(1).pid

@@ -37,7 +37,7 @@ struct DemoTests {
         #expect(surge(decided: 61_000, accepted: 58_000)[0].hasPrefix("61,000 TPS for 8 s: this machine fell behind"))
         // Timeouts are decisions too, but serve nobody.
         let troubled = surge(decided: 80_000, accepted: 50_000) {
-            $0.availability = Availability(served: 400_000, unserved: [.bankBlamed: 240_000])
+            $0.availability = Availability(served: 400_000, unserved: [.bankTimeout: 240_000])
         }
         #expect(troubled[0].hasPrefix("50,000 TPS for 8 s: this machine fell behind"))
     }

@@ -150,7 +150,7 @@ extension Census {
             }
             return NodeReport(replica: .scripted(id), mapNumber: 1, replicas: replicas)
         }
-        return Census(map: ClusterMap(topology, founding: 1), reports: reports)
+        return Census(map: ClusterMap(topology, bootstrapID: 1), reports: reports)
     }
 }
 

@@ -100,21 +100,21 @@ package final class EngineCluster {
     package var configure: (inout EngineConfiguration) -> Void
     private let watch: (Event, MonotonicTime) -> Void
 
-    /// - Parameter isFounded: otherwise all nodes wait on empty disks.
+    /// - Parameter isBootstrapped: otherwise all nodes wait on empty disks.
     package init(
-        _ topology: ClusterTopology, seed: UInt64 = 1, isFounded: Bool = true, wall: WallTime? = nil,
+        _ topology: ClusterTopology, seed: UInt64 = 1, isBootstrapped: Bool = true, wall: WallTime? = nil,
         configure: @escaping (inout EngineConfiguration) -> Void = { _ in },
         watch: @escaping (Event, MonotonicTime) -> Void = { _, _ in }
     ) {
         self.topology = topology
-        firstMap = ClusterMap(topology, founding: 1)
+        firstMap = ClusterMap(topology, bootstrapID: 1)
         self.seed = seed
         self.configure = configure
         self.watch = watch
         machines = topology.nodes.map { Machine(ReplicaID(node: $0.id, incarnation: Incarnation(1))) }
         if let wall { self.wall = wall }
         for machine in machines {
-            machine.startsAsNewcomer = !isFounded
+            machine.startsAsNewcomer = !isBootstrapped
             start(machine.node)
         }
     }

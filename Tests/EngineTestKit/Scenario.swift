@@ -202,10 +202,10 @@ package final class Scenario {
     package func operate(_ operation: Operation, shard: ShardID) { perform(OperateRequest(operation), shard) }
 
     /// Ends the wait of all recovered shards that have a leader.
-    package func resumePayments(_ reason: ResumeReason = .forced) {
+    package func reopenShards(_ reason: ReopenReason = .forced) {
         let epoch = cluster.running.compactMap { $0.engine?.map.epoch }.max() ?? .zero
         for shard in cluster.topology.placements.map(\.shard) {
-            operate(.resumePayments(shard: shard, epoch: epoch, reason), shard: shard)
+            operate(.reopen(shard: shard, epoch: epoch, reason), shard: shard)
         }
         cluster.run(milliseconds: 50)
     }

@@ -8,12 +8,12 @@ import Testing
 
 @Suite("Backup and restore")
 struct BackupTests {
-    let runs: RunScenario
+    let runs: SortedRunScenario
     let files = MemoryBackupFiles()
     var scenario: Scenario { runs.scenario }
     var cluster: EngineCluster { runs.cluster }
 
-    init() throws { runs = try RunScenario { $0.repairReplyBytes = 8 << 10 } }
+    init() throws { runs = try SortedRunScenario { $0.repairReplyBytes = 8 << 10 } }
 
     /// Waits for the reply.
     private func send<R: Request>(_ request: R, to node: NodeID, as holder: CertificateHolder) -> R.Reply? {
@@ -128,7 +128,7 @@ struct BackupTests {
         try runs.decide(lost)
         try restoreAll()
         try runs.expectKnown(old)
-        let new = RunScenario.Old(records: lost, decisions: try runs.decide(lost))
+        let new = SortedRunScenario.Old(records: lost, decisions: try runs.decide(lost))
         #expect(new.decisions[0].status == .decided)
         run(follower)
         try restoreAll()
@@ -196,7 +196,7 @@ struct BackupTests {
             try #require(scenario.perform(.settled(WindowID(UInt32(day + 2)), digest: 1))?.result == .done)
         }
         let records = runs.payments(200...210)
-        let recent = RunScenario.Old(records: records, decisions: try runs.decide(records))
+        let recent = SortedRunScenario.Old(records: records, decisions: try runs.decide(records))
         run(follower)
         #expect(names("base-00001").count == 2 && names("checkpoint-00001").count == 2 && !names("refunds").isEmpty)
         #expect(try VerifiedBackup(files).shards[1].checkpoint > .zero)
@@ -239,7 +239,7 @@ struct BackupTests {
         #expect(!problems.isEmpty && problems.allSatisfy { if case .foreign = $0 { true } else { false } })
         files.files = good
         files.files[logs[1]] = nil
-        #expect(problems.contains(.gap(RunScenario.shard, before: logs[2])))
+        #expect(problems.contains(.gap(SortedRunScenario.shard, before: logs[2])))
         run(try self.follower(seed: 2))
         #expect(problems == [])
     }
@@ -335,7 +335,7 @@ struct BackupTests {
         #expect(files.files[name + ".damaged"] != nil && follower.writtenBytes - written < 2 * size)
 
         var other = try VerifiedBackup(files).content.map
-        (other.founding, other.number) = (other.founding &+ 1, other.number + 1)
+        (other.bootstrapID, other.number) = (other.bootstrapID &+ 1, other.number + 1)
         try files.save(other)
         run(follower)
         let foreign = try #require(names("map").last)
@@ -389,7 +389,7 @@ struct BackupTests {
         try cluster.require(cluster.allGroupsAreLed)
         run(follower)
         let records = runs.payments(1...5)
-        let saved = RunScenario.Old(records: records, decisions: try runs.decide(records))
+        let saved = SortedRunScenario.Old(records: records, decisions: try runs.decide(records))
         run(follower)
         wipe([NodeID(1), NodeID(2)])
         cluster.start(kept)

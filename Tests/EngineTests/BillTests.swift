@@ -102,7 +102,7 @@ struct BillTests {
     // MARK: - Paying and closing
 
     @Test(arguments: [InstructionKind.qrMerchantPresented, .qrConsumerPresented])
-    func anAcceptedPaymentPaysTheBillForGood(kind: InstructionKind) throws {
+    func anAcceptedPaymentPaysTheBillPermanently(kind: InstructionKind) throws {
         #expect(try state() == .open)
         let first = try claim(scan(by: 1, kind: kind))
         #expect(throws: BillRefusal.beingPaid(by: first.id)) { try claim(scan(by: 2)) }

@@ -28,7 +28,7 @@ struct DialTests {
     private func engine(_ node: UInt32) -> Engine {
         var random = SeededRandom(seed: UInt64(node))
         let configuration = EngineConfiguration(
-            replica: ReplicaID(node), map: ClusterMap(.sample(nodes: 3, shards: 1), founding: 1), seed: 1,
+            replica: ReplicaID(node), map: ClusterMap(.sample(nodes: 3, shards: 1), bootstrapID: 1), seed: 1,
             secret: ClusterSecret(using: &random))
         return Engine(configuration: configuration, now: .zero, wall: .zero)
     }

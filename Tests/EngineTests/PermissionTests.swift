@@ -80,7 +80,7 @@ struct PermissionTests {
         try expect("DCIXMASORN", DirectoryListRequest(.profiles))
         try expect(".......OR.", CensusRequest())
         try expect(".......O..", MapEditRequest(.rebalance(true), after: 9))
-        try expect(".......O..", FoundRequest(.inspect, to: NodeID(1)))
+        try expect(".......O..", BootstrapRequest(.inspect, to: NodeID(1)))
         try expect(".......O..", RecoveryRequest(to: NodeID(1)))
         try expect("..........", BackupRequest(to: NodeID(1), shard: shard, mapNumber: 1, part: .base))
         // No replica waits for a restore.

@@ -26,7 +26,7 @@ struct RetainedDaysTests {
         var topology = ClusterTopology.sample()
         topology.retainedDays = 5
         let configuration = EngineConfiguration(
-            replica: ReplicaID(1), map: ClusterMap(topology, founding: 1), seed: 1, secret: testSecret)
+            replica: ReplicaID(1), map: ClusterMap(topology, bootstrapID: 1), seed: 1, secret: testSecret)
         #expect(configuration.ledgerOptions.retainedClosedDays == 5)
     }
 

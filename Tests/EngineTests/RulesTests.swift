@@ -57,7 +57,7 @@ struct RulesTests {
         separate()
         #expect(scenario.recover(isForced: true) != .done(nil))
         #expect(pay(within: 5_000) == nil && cluster.blockers.contains(.rulesAwaited))
-        scenario.resumePayments()
+        scenario.reopenShards()
         cluster.run(milliseconds: 3_000)
         cluster.kill(try #require(cluster.leader(of: ShardID(1))))
         #expect(pay(within: 100) == .accepted)

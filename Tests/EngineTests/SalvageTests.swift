@@ -12,9 +12,9 @@ import Testing
 extension BackupTests {
     private var survivor: EngineCluster.Machine { scenario.machine(3) }
 
-    private func pay(_ number: UInt64) throws -> RunScenario.Old {
+    private func pay(_ number: UInt64) throws -> SortedRunScenario.Old {
         let records = runs.payments([number])
-        return RunScenario.Old(records: records, decisions: try runs.decide(records))
+        return SortedRunScenario.Old(records: records, decisions: try runs.decide(records))
     }
 
     /// Nodes 1 and 2 lose their disks, and node 3 starts on a damaged one.
@@ -130,7 +130,7 @@ extension BackupTests {
         #expect(scenario.recover() == .done(nil))
     }
 
-    @Test("a backup that is behind the survivor still gives it old entries and runs")
+    @Test("a backup that is behind the survivor still gives it old entries and sorted runs")
     func pastComesFromBackup() throws {
         let old = try runs.payLongAgo()
         run(try follower())
@@ -196,8 +196,8 @@ struct LostGroupTests {
         #expect(scenario.recover() == .refused(.nothingLeft(source)))
     }
 
-    @Test("is recalled from the shards if it is the directory")
-    func directoryIsRecalled() throws {
+    @Test("is resynced from the shards if it is the directory")
+    func directoryIsResynced() throws {
         try lose(.directory)
         scenario.change([.defaulted(scenario.participants[0], true)])
         cluster.run(milliseconds: 500)

@@ -5,7 +5,7 @@ import Testing
 
 @Suite("How quick nodes are")
 struct SpeedTests {
-    @Test("the way to a peer and back does not contain the time for which the peer kept the notice")
+    @Test("the way to a peer and back does not contain the time for which the peer kept the heartbeat")
     func roundTrip() {
         // The peer's clock is an hour ahead. Each way takes 20 ms, and the peer replies after 30 ms.
         let here = MonotonicTime(1_000_000_000)

@@ -20,7 +20,7 @@ struct TopologyDigestTests {
         case .nextDayOpens: topology.calendar.nextDayOpens -= 1
         case .previousDayCloses: topology.calendar.previousDayCloses += 1
         case .retainedDays: topology.retainedDays += 1
-        case .founding: break
+        case .bootstrapID: break
         }
     }
 
@@ -34,13 +34,13 @@ struct TopologyDigestTests {
                 var topology = configuration.map.topology
                 Self.change(key, in: &topology)
                 configuration = EngineConfiguration(
-                    replica: configuration.replica, map: ClusterMap(topology, founding: key == .founding ? 2 : 1),
+                    replica: configuration.replica, map: ClusterMap(topology, bootstrapID: key == .bootstrapID ? 2 : 1),
                     seed: 1, secret: testSecret, logOptions: configuration.logOptions)
             })
         cluster.run(milliseconds: 200)
         for machine in cluster.machines {
             #expect(!machine.log.contains { $0.kind == .peerConnected && machine.node == misled })
-            let blamesItself = machine.engine?.notVoting(.directory)?.why.contains("another founding") == true
+            let blamesItself = machine.engine?.notVoting(.directory)?.why.contains("another bootstrap") == true
             #expect(blamesItself == (machine.node == misled))
             let texts = machine.log.flatMap { $0.fields.map(\.value) }
             #expect(texts.contains { $0.contains("node 2") && $0.contains("'\(key)'") }, "\(texts)")

@@ -265,12 +265,12 @@ struct ProviderTests {
     }
 
     @Test func oneProviderRunsAndNoneMakesItsFile() throws {
-        var first = try ExchangeFile.claim(world.path)
-        #expect(try first != nil && ExchangeFile.claim(world.path) == nil)
+        var first = try ExchangeFile.acquire(world.path)
+        #expect(try first != nil && ExchangeFile.acquire(world.path) == nil)
         first = nil
-        #expect(try ExchangeFile.claim(world.path) != nil)
+        #expect(try ExchangeFile.acquire(world.path) != nil)
         try FileManager.default.removeItem(atPath: world.path)
         #expect(throws: StoreError.self) { try world.turn() }
-        #expect(throws: StoreError.self) { try ExchangeFile.claim(world.path) }
+        #expect(throws: StoreError.self) { try ExchangeFile.acquire(world.path) }
     }
 }

@@ -135,7 +135,7 @@ private let messages: [any ClientMessage.Type] = [
     ReportReply.self,
     DirectoryChangeRequest.self, DirectoryChangeReply.self, DirectoryListRequest.self, DirectoryListReply.self,
     ClusterRequest.self, ClusterReply.self, NodeRequest.self, NodeReply.self, OperateRequest.self, OperateReply.self,
-    RecoveryRequest.self, RecoveryReply.self, FoundRequest.self, FoundReply.self, MapEditRequest.self,
+    RecoveryRequest.self, RecoveryReply.self, BootstrapRequest.self, BootstrapReply.self, MapEditRequest.self,
     MapEditReply.self,
     CensusRequest.self, Census.self,
 ]

@@ -9,7 +9,7 @@ struct LineageTests {
 
     @Test("are those of an epoch that it has recorded itself", arguments: Record.allCases, [false, true])
     func interruptedRestore(record: Record, isReadOnly: Bool) throws {
-        let first = ClusterMap(try topology(), founding: 1)
+        let first = ClusterMap(try topology(), bootstrapID: 1)
         let epoch = EpochID(Epoch(1), random: 7)
         var restored = first
         restored.number = Term.start(of: epoch.number).next.rawValue

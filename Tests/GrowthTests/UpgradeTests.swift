@@ -9,7 +9,7 @@ struct UpgradeTests {
 
     @Test("an upgrade names every node that is silent or too old")
     func notReady() throws {
-        let map = ClusterMap(try topology(), founding: 1)
+        let map = ClusterMap(try topology(), bootstrapID: 1)
         var census = Census(map: map, reports: map.incarnations.map { NodeReport(replica: $0, mapNumber: 1) })
         for position in census.reports.indices { census.reports[position].highestVersion = next }
         let upgraded = try census.checked(.upgrade(next))
@@ -25,7 +25,7 @@ struct UpgradeTests {
 
     @Test("a restore refuses a program that lacks the backup's version", arguments: [nil, NodeID(2)])
     func oldProgram(of node: NodeID?) throws {
-        var map = ClusterMap(try topology(), founding: 1)
+        var map = ClusterMap(try topology(), bootstrapID: 1)
         if node == nil { map.requiredVersion = next }
         var recovery = DisasterRecovery(
             nodes: map.topology.nodes, lost: [], backup: .init(map: map, ends: []), recorded: .zero, number: 8,

@@ -42,7 +42,7 @@ struct World {
     }
 
     init(_ topology: ClusterTopology, seed: UInt64 = 1) {
-        map = ClusterMap(topology, founding: 1)
+        map = ClusterMap(topology, bootstrapID: 1)
         members = map.topology.placements.map(\.nodes)
         sizes = members.map { _ in 100 }
         loads = members.map { _ in 0 }

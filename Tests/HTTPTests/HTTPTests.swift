@@ -41,7 +41,7 @@ struct HTTPTests {
     }
 
     /// Sends the texts one after the other, ends its own side of the connection, and returns all that comes back.
-    private func exchange(_ texts: String...) async throws -> String {
+    private func roundTrip(_ texts: String...) async throws -> String {
         try await withServer { port in
             let caller = try await ClientBootstrap(group: .singletonMultiThreadedEventLoopGroup)
                 .connect(host: "127.0.0.1", port: Int(port)) { channel in
@@ -73,7 +73,7 @@ struct HTTPTests {
         ("GET /?a&&%71=1+2%2B=?", "200", "page 1 2+=?"), ("GET /?q=1&%71=1", "400", "only once"),
     ])
     func routes(line: String, status: String, end: String) async throws {
-        let response = try await exchange("\(line) HTTP/1.1\r\n\r\n")
+        let response = try await roundTrip("\(line) HTTP/1.1\r\n\r\n")
         #expect(response.hasPrefix("HTTP/1.1 \(status)") && response.hasSuffix(end))
     }
 
@@ -84,15 +84,15 @@ struct HTTPTests {
         "GET / HTTP/1.1\r\nContent-Length: 1\r\nTransfer-Encoding: chunked\r\n\r\n",
     ])
     func whatIsNoRequest(text: String) async throws {
-        #expect(try await exchange(text).hasPrefix("HTTP/1.1 400"))
+        #expect(try await roundTrip(text).hasPrefix("HTTP/1.1 400"))
     }
 
     @Test func aBodyArrivesInPortionsUpToItsLimit() async throws {
         let head = "POST /items/new HTTP/1.1\r\nEmpty:\r\nCookie: 余额\u{2028}\r\n"
-        #expect(try await exchange(head, "Content-Length: 5\r\n\r\nhe", "llo").hasSuffix("new hello"))
-        #expect(try await exchange(head, "Content-Length: 6\r\n\r\nhe", "llo!").hasPrefix("HTTP/1.1 413"))
+        #expect(try await roundTrip(head, "Content-Length: 5\r\n\r\nhe", "llo").hasSuffix("new hello"))
+        #expect(try await roundTrip(head, "Content-Length: 6\r\n\r\nhe", "llo!").hasPrefix("HTTP/1.1 413"))
         let chunks = "Transfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n3\r\nabc\r\n0\r\n\r\n"
-        #expect(try await exchange(head, chunks).hasPrefix("HTTP/1.1 413"))
+        #expect(try await roundTrip(head, chunks).hasPrefix("HTTP/1.1 413"))
     }
 
     /// The decoder itself does not count empty lines.
@@ -100,7 +100,7 @@ struct HTTPTests {
         "GET / HTTP/1.1\r\nA: " + String(repeating: "x", count: 1_024), String(repeating: "\r\n", count: 512),
     ])
     func aHeadHasALimit(text: String) async throws {
-        #expect(try await exchange(text).hasPrefix("HTTP/1.1 431"))
+        #expect(try await roundTrip(text).hasPrefix("HTTP/1.1 431"))
     }
 
     @Test func theClientHasLimits() async throws {

@@ -256,7 +256,7 @@ tests:
         exp_samples: []
 
   # Availability. In the cluster "dying", one of two replicas dies after a minute, and the other one then has no leader,
-  # until it dies too. In "cut", only one replica is cut off. In "blaming", a fifth of the payments is blamed on banks.
+  # until it dies too. In "cut", only one replica is cut off. In "blaming", a fifth of the payments are bank time-outs.
   - interval: 15s
     input_series:
       - {series: 'up{cluster="dying", node="1"}', values: 0+0x80}

@@ -15,7 +15,7 @@ final class ShardDriver {
     var decisions: [Decision] = []
     /// Every payload applied, for replicas that replay.
     var log: [Slab] = []
-    let runs = ModelRuns()
+    let runs = ModelSortedRuns()
 
     init(_ ledger: ShardLedger) {
         self.ledger = ledger
@@ -175,7 +175,7 @@ extension ShardDriver {
 
 extension [ShardDriver] {
     /// Each shard gets the next credit batches and confirmations of all others, and closes its own batches.
-    func exchangeCredits() {
+    func deliverCredits() {
         for driver in self {
             driver.entry(flush: true) { builder in
                 for other in self where other !== driver {

@@ -208,7 +208,7 @@ import Testing
     }
 
     @Test func theMapFileNeedsOneIntactHalf() {
-        let file = MapFile(ClusterMap(.sample(), founding: 9), isPrepared: true)
+        let file = MapFile(ClusterMap(.sample(), bootstrapID: 9), isPrepared: true)
         func read(_ bytes: [UInt8]) -> MapFile? { bytes.withUnsafeBytes { MapFile($0) } }
         let (whole, half) = (file.encoded, file.encoded.count / 2)
         #expect(read(whole) == file && half % 4_096 == 0 && whole.starts(with: "SUANMAP1".utf8))

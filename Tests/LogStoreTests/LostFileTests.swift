@@ -76,7 +76,7 @@ struct LostFileTests {
         }
     }
 
-    /// Replicas without a term and without entries would found their shards a second time.
+    /// Replicas without a term and without entries would bootstrap their shards a second time.
     @Test("a log that has lost everything has a term, unlike a new one", arguments: [0, 4_096, 64 << 10])
     func aLostLog(zeros: Int) throws {
         let harness = LogHarness.fresh(segmentBytes: 64 << 10)

@@ -142,7 +142,8 @@ struct DiskThreadsTests {
 
     @Test func aRunIsWrittenOnItsOwnLaneAndListedByItsName() throws {
         let disk = try Disk(temporary.path)
-        let run = RunName(.refunds, ShardID(3), Ordinal(1 << 18)..<Ordinal(1 << 47), digest: .max, version: .first)
+        let run = SortedRunName(
+            .refunds, ShardID(3), Ordinal(1 << 18)..<Ordinal(1 << 47), digest: .max, version: .first)
         let results = disk.perform(
             [
                 .open(.runTemporary(run), create: true), .write(.runTemporary(run), offset: 0, [Slab([1, 2])]),

@@ -21,7 +21,7 @@ struct GrowthTests {
 
     /// Node 4 is new in the city of node 3, which leaves. The directory is on its way there.
     private var moving: ClusterMap {
-        var map = ClusterMap(topology, founding: 1)
+        var map = ClusterMap(topology, bootstrapID: 1)
         var new = topology.nodes[2]
         (new.id, new.port, new.adminPort) = (NodeID(4), 30_004, 30_014)
         map.topology.nodes.append(new)
@@ -54,7 +54,7 @@ struct GrowthTests {
         map.topology.nodes[1].address = "192.0.2.2"
         expected.nodes[1].address = "192.0.2.2"
         try workspace.follow(map)
-        try workspace.follow(ClusterMap(topology, founding: 1))
+        try workspace.follow(ClusterMap(topology, bootstrapID: 1))
         #expect(try workspace.topology() == expected, "only an address that the user wrote is kept")
         #expect(try workspace.state().nodes.map(\.id) == [1, 2, 3, 4])
     }

@@ -39,16 +39,16 @@ final class StandInCluster: Sendable {
     }
 
     /// Gives the nodes the files that they have after `cluster init`.
-    func pretendFounded() throws {
+    func pretendBootstrapped() throws {
         let topology = try workspace.topology()
-        let map = ClusterMap(topology, founding: 1)
+        let map = ClusterMap(topology, bootstrapID: 1)
         for replica in map.incarnations {
             let data = URL(fileURLWithPath: workspace.dataDirectory(replica.node))
             try Data(NodeIdentity(cluster: topology.cluster, replica: replica).encoded).write(
                 to: data.appending(path: "identity"))
             try Data(MapFile(map).encoded).write(to: data.appending(path: "map"))
         }
-        try workspace.update { $0.founding = .done }
+        try workspace.update { $0.bootstrap = .done }
     }
 
     func process(_ node: UInt32) throws -> ChildStatus? { try workspace.supervision()?[NodeID(node)] }

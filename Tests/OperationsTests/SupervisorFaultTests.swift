@@ -64,7 +64,7 @@ import Testing
 
     @Test func aLostDiskIsFilledAgain() async throws {
         try await cluster.run { supervisor in
-            try cluster.pretendFounded()
+            try cluster.pretendBootstrapped()
             let wipe = try await supervisor.inject(.wipe(two))
             #expect(FileStore.names(workspace.dataDirectory(NodeID(2))) == nil)
             let error = await #expect(throws: Failure.self) { try await supervisor.inject(.wipe(one)) }

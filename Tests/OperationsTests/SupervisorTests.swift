@@ -122,7 +122,7 @@ import Testing
 
     @Test func aNodeThatWasGivenUpDoesNotStartWithItsOldData() async throws {
         try await workspace.create(StandInCluster.new())
-        try cluster.pretendFounded()
+        try cluster.pretendBootstrapped()
         try workspace.update { $0.update(NodeID(2)) { $0.lostIncarnation = .first } }
         #expect(try workspace.admin.stoppedWithData() == [NodeID(1), NodeID(3)])
         try await cluster.run { supervisor in

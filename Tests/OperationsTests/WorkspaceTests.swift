@@ -47,7 +47,10 @@ struct WorkspaceTests {
         #expect(file.data == workspace.dataDirectory(NodeID(2)))
         #expect(file.certificate == workspace.certificates.certificate("node-2"))
         #expect(file.allowFaults)
-        #expect(state.founding == .pending && FileStore.names(file.data) == [])
+        #expect(state.bootstrap == .pending && FileStore.names(file.data) == [])
+        // The released key, which the Helm chart and the playbook read too.
+        let keys = try JSONSerialization.jsonObject(with: JSONEncoder().encode(state)) as? [String: Any]
+        #expect(keys?["founding"] as? String == "pending")
         // A second one in the same place is refused.
         await #expect(throws: Failure.self) { try await create() }
         // A killed command and simulated banks have left these files.
@@ -106,7 +109,7 @@ struct WorkspaceTests {
 
     @Test func aStoppedClusterTakesNewAddresses() async throws {
         try await create()
-        try cluster.pretendFounded()
+        try cluster.pretendBootstrapped()
         let base = try workspace.topology().nodes[0].port - 1
         let moved = try workspace.topology().nodes.map { node in
             var node = node
@@ -126,7 +129,7 @@ struct WorkspaceTests {
 
     @Test func aDiskThatWasGivenUpNeverStarts() async throws {
         try await create()
-        try cluster.pretendFounded()
+        try cluster.pretendBootstrapped()
         try workspace.update { $0.update(three) { $0.lostIncarnation = .first } }
         try await cluster.run { [cluster] _ throws in #expect(try cluster.running() == [1, 2]) }
         try FileManager.default.removeItem(atPath: workspace.dataDirectory(three))

@@ -85,8 +85,8 @@ struct RaftThesisTests {
 
     @Test(
         "thesis §4.2.2: after a restart it still campaigns, however late it had joined", arguments: [1, 3] as [UInt32])
-    func removesItselfAndRestarts(founders: UInt32) {
-        let (cluster, joiner) = (ReplicaGroup(founders), founders + 1)
+    func removesItselfAndRestarts(voters: UInt32) {
+        let (cluster, joiner) = (ReplicaGroup(voters), voters + 1)
         cluster.elect(1)
         cluster.addStranger(replica(joiner))
         for change in [.addLearner(replica(joiner)), .promote(replica(joiner))] as [MembershipChange] {
@@ -100,7 +100,7 @@ struct RaftThesisTests {
         cluster.crash(replica(joiner))
         cluster.network.removeAll()
         // The others cannot elect anybody without its vote, and its log is newer.
-        if founders > 1 { cluster.crash(replica(founders)) }
+        if voters > 1 { cluster.crash(replica(voters)) }
         cluster.restart(replica(joiner))
         #expect(!cluster[joiner].membership.contains(replica(joiner)))
         cluster.run(.seconds(5))

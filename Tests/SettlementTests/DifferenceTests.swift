@@ -54,7 +54,7 @@ final class DifferenceTests {
         _ = try agent.received(windows(open: open))
         _ = try agent.received(sums())
         _ = try visit()
-        if case .resume = agent.step { _ = agent.received(OperateReply(.done)) }
+        if case .reopen = agent.step { _ = agent.received(OperateReply(.done)) }
     }
 
     /// The ledger has lost window 1, except for the payment of 100. The directory had not heard of the default.
@@ -103,7 +103,7 @@ final class DifferenceTests {
             _ = agent.received(position)
             #expect(try visit() == (round == 1 ? .advanced : .waiting(WindowID(1), .transfer(owner.id, unknown))))
             // A missing deposit makes no money, so the shard pays again.
-            if case .resume = agent.step { _ = agent.received(OperateReply(.done)) }
+            if case .reopen = agent.step { _ = agent.received(OperateReply(.done)) }
             #expect(agent.unrepaired.isEmpty == (round > 1))
         }
         // Rejected corrections do not pile up, and no money has moved.

@@ -220,7 +220,7 @@ struct LossyNetwork {
             case .windows(let operation): return try agent.received(perform(operation))
             case .report(let request): return try agent.received(reply(to: request))
             case .position(let id): return agent.received(leader(home(of: id)).position(of: id))
-            case .resume: return agent.received(OperateReply(.done))
+            case .reopen: return agent.received(OperateReply(.done))
             case .change: return agent.received(DirectoryVersion.zero)
             case .submit(let records):
                 for record in records.prefix(1 + below(8)) {

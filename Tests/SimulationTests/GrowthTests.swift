@@ -22,10 +22,10 @@ struct GrowthTests {
         PlannedFault(number: 1, kind: kind, at: 1_000_000, lasts: lasts, node: 0, seed: seed)
     }
 
-    @Test("is founded although the command and the nodes crash", arguments: UInt64(1)...3)
-    func founding(seed: UInt64) {
-        let story = run([], seed: seed, seconds: 1) { ($0.nodes, $0.interruptsFounding) = (5, true) }
-        #expect(!(story.lines("crash at ") + story.lines("founding interrupted")).isEmpty)
+    @Test("is bootstrapped although the command and the nodes crash", arguments: UInt64(1)...3)
+    func bootstrap(seed: UInt64) {
+        let story = run([], seed: seed, seconds: 1) { ($0.nodes, $0.interruptsBootstrap) = (5, true) }
+        #expect(!(story.lines("crash at ") + story.lines("bootstrap interrupted")).isEmpty)
         #expect(Set(story.lines("runs as ").map(\.text)) == Set((1...5).map { "runs as \($0).1" }))
     }
 
@@ -58,10 +58,10 @@ struct GrowthTests {
         #expect(!story.lines(.replicaRemoved).isEmpty)
     }
 
-    @Test("replaces a node that is dead for good")
+    @Test("replaces a node that is permanently dead")
     func death() throws {
         let story = run([fault(.death)])
-        let dead = try #require(story.lines("dead for good").first).node
+        let dead = try #require(story.lines("permanently dead").first).node
         #expect(story.lines(.mapPlanned).count { $0.text.contains("from node \(dead) ") } == 3)
     }
 

@@ -4,7 +4,7 @@ import Testing
 /// The owners of the engine call only downwards, and the documents lead a reader to the right places.
 struct OwnerTests {
     /// From the bottom up.
-    private static let owners = ["Context", "Links", "Replicas", "Payments", "Copies", "Placement"]
+    private static let owners = ["Context", "Links", "Replicas", "Payments", "StateTransfer", "Placement"]
 
     private func text(of path: String) throws -> String {
         try String(contentsOfFile: "\(SourceFile.repository)/\(path)", encoding: .utf8)
@@ -12,7 +12,7 @@ struct OwnerTests {
 
     @Test(arguments: owners)
     func anOwnerNamesNoneAboveIt(owner: String) throws {
-        let above = Array(Self.owners.drop { $0 != owner }.dropFirst()) + ["Engine", "Notices"]
+        let above = Array(Self.owners.drop { $0 != owner }.dropFirst()) + ["Engine", "NodeHeartbeats"]
         let pattern = #"\b(\#(above.joined(separator: "|")))\b"#
         let files = try SourceFile.all(in: "Sources/Core/Engine/\(owner)")
         #expect(!files.isEmpty)

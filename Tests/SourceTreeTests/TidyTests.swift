@@ -62,7 +62,7 @@ struct TidyTests {
     func sansIOTargetsImportOnlyEachOther(target: String) throws {
         let allowed = (Self.core.contains(target) ? Self.core : Self.sansIO) + Self.pureModules
         // This file takes its memory from `mmap`.
-        let files = try Self.sansIOFiles(of: target).filter { $0.path != "LogStore/Runs/RunFilter.swift" }
+        let files = try Self.sansIOFiles(of: target).filter { $0.path != "LogStore/SortedRuns/SortedRunFilter.swift" }
         expectImports(of: files, where: allowed.contains)
     }
 

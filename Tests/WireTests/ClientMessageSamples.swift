@@ -22,7 +22,7 @@ enum Samples {
         slots: SlotMap(shardCount: 4, largest: [(ParticipantID(1), 0.26), (ParticipantID(2), 0.08)]),
         calendar: ClearingCalendar(zoneOffsetMinutes: -60, nextDayOpens: 1_300, previousDayCloses: 90))
     static let map = {
-        var map = ClusterMap(topology, founding: 0x1122_3344_5566_7788)
+        var map = ClusterMap(topology, bootstrapID: 0x1122_3344_5566_7788)
         (map.number, map.edits, map.deadAfterSeconds, map.wantsRebalance) = (9, 4, 77, true)
         map.topology.nodes.append(node(5))
         map.topology.placements[2].nodes[1] = NodeID(5)
@@ -46,7 +46,7 @@ enum Samples {
         (report.freeDiskBytes, report.freeMemoryBytes) = (16, 17)
         return Census(map: map, reports: [report], dead: [NodeID(3)])
     }()
-    static let prepare = FoundRequest(.prepare, ClusterMap(topology, founding: 5), to: NodeID(2))
+    static let prepare = BootstrapRequest(.prepare, ClusterMap(topology, bootstrapID: 5), to: NodeID(2))
     static let bank = Participant(
         id: ParticipantID(104), kind: .bank, status: .sendSuspended, currency: 156, netDebitCap: 1 << 50)
     static let permissions = [
@@ -167,8 +167,9 @@ enum Samples {
 
     private static var growth: [any ClientMessage] {
         [
-            Hello(cluster: topology.cluster, side: .newcomer, name: ""), FoundRequest(.inspect, to: NodeID(2)), prepare,
-            FoundReply(node: NodeID(2), state: .prepared, founding: 5),
+            Hello(cluster: topology.cluster, side: .newcomer, name: ""), BootstrapRequest(.inspect, to: NodeID(2)),
+            prepare,
+            BootstrapReply(node: NodeID(2), state: .prepared, bootstrapID: 5),
             MapEditReply(.refused, number: 9, message: "no"), CensusRequest(), census,
             NodeRequest(.events, "20", to: .zero), NodeReply("ünï"),
         ] + edits.map { MapEditRequest($0, after: 4) }

@@ -32,7 +32,7 @@ struct ClientMessageTests {
         #expect(try Self.decode(ReportRequest.self, Self.body(Samples.reportRequest)) == Samples.reportRequest)
         #expect(try Self.decode(ReportReply.self, Self.body(Samples.reportReply)) == Samples.reportReply)
         #expect(try Self.decode(Census.self, Self.body(Samples.census)) == Samples.census)
-        #expect(try Self.decode(FoundRequest.self, Self.body(Samples.prepare)) == Samples.prepare)
+        #expect(try Self.decode(BootstrapRequest.self, Self.body(Samples.prepare)) == Samples.prepare)
         #expect(try Self.decode(NodeReply.self, Self.body(NodeReply("ünï"))).text == "ünï")
         for edit in Samples.edits {
             #expect(try Self.decode(MapEditRequest.self, Self.body(MapEditRequest(edit, after: 4))).edit == edit)
@@ -52,12 +52,12 @@ struct ClientMessageTests {
         #expect(try Self.decode(Hello.self, bytes).versionError != nil)
     }
 
-    @Test("a digest follows the first placements, and tells foundings apart")
+    @Test("a digest follows the first placements, and tells bootstraps apart")
     func digest() {
-        var first = ClusterMap(Samples.topology, founding: Samples.map.founding)
+        var first = ClusterMap(Samples.topology, bootstrapID: Samples.map.bootstrapID)
         first.topology.retainedDays = Samples.map.topology.retainedDays
         #expect(TopologyDigest(first) == TopologyDigest(Samples.map))
-        first.founding += 1
+        first.bootstrapID += 1
         #expect(TopologyDigest(first).difference(from: TopologyDigest(Samples.map)) == "'founding'")
         let file = TopologyDigest(Samples.map.topology)
         #expect(file.difference(from: TopologyDigest(first), in: TopologyDigest.Key.routing) == nil)

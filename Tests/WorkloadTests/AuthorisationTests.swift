@@ -149,7 +149,7 @@ struct AuthorisationTests {
     }
 
     @Test("a bank that is offline counts against the network, unless a fault has stopped it or its shard's quorum")
-    func blamedBank() async throws {
+    func bankTimeouts() async throws {
         let dead = Population.generate().banks[0].participant
         let cluster = try LoopbackCluster(behaviour: .init(bankTime: .milliseconds(30), offline: dead))
         defer { try? cluster.stop() }
@@ -160,7 +160,7 @@ struct AuthorisationTests {
         }
         let blamed = try await run(banks: [ParticipantID(2_999)])
         let count = try #require(blamed.rejected["debtorOffline"])
-        #expect(blamed.availability == Availability(served: 1_000 - count, unserved: [.bankBlamed: count]))
+        #expect(blamed.availability == Availability(served: 1_000 - count, unserved: [.bankTimeout: count]))
         #expect(blamed.availabilityWithQuorum == blamed.availability && blamed.p99WithQuorumMs >= 30)
         #expect(try await run(banks: [dead]).availability == Availability(served: 1_000))
         let all = try await run(banks: [nil])

@@ -1,3 +1,4 @@
+import Foundation
 import SuanpanClearingModel
 import SuanpanWorkload
 import Testing
@@ -54,6 +55,11 @@ struct OutageTests {
         #expect(blaming.allSatisfy { cause($0, isBankTouched: true) == nil })
         #expect(Availability.Cause(.refused(.overloaded), isBankTouched: true) == .refused)
         #expect(Availability.Cause(.unknown, isBankTouched: true) == .unknown)
+    }
+
+    @Test func storedResultsKeepTheirKeyForBankTimeouts() throws {
+        let stored = Data(#"{"served": 8, "unserved": {"bankBlamed": 2}}"#.utf8)
+        #expect(try JSONDecoder().decode(Availability.self, from: stored).text == "80% (2 bank time-outs)")
     }
 
     @Test func availabilityIsNeverRoundedUp() {

@@ -3,7 +3,7 @@
 #   ansible-playbook -i inventory.yml deploy.yml [-e VARIABLE=VALUE]...
 #
 #   suanpan_package  the .deb file. Without it, each machine keeps its package
-#   suanpan_init     true founds the cluster, unless the workspace has done that before
+#   suanpan_init     true bootstraps the cluster, unless the workspace has done that before
 #   suanpan_duckdb   DuckDB's program, for the machines of exporters that lack it
 #
 # The playbook keeps no state. Each step looks at the machine, so an interrupted run can be repeated.
@@ -183,18 +183,18 @@
       vars:
         chosen: "{{ services | selectattr('kind', 'eq', 'node') }}"
         verb: restart
-        # Nodes that wait for the founding never become healthy, and serve nobody.
+        # Nodes that wait for the bootstrap never become healthy, and serve nobody.
         peers: >-
           {{ everywhere | selectattr('kind', 'eq', 'node')
              if record.founding == 'done' or 'healthy_nodes' in groups else [] }}
 
-- name: Found the cluster, and start its clients
+- name: Bootstrap the cluster, and start its clients
   hosts: nodes:gateways:backups:exporters
   gather_facts: false
   any_errors_fatal: true
   become: true
   tasks:
-    - name: Found the cluster through the workspace
+    - name: Bootstrap the cluster through the workspace
       run_once: true
       delegate_to: localhost
       ansible.builtin.command:
@@ -205,13 +205,13 @@
       changed_when: init.rc == 0
       failed_when: init.rc != 0 and '[alreadyFounded]' not in init.stderr
 
-    - name: Leave a cluster waiting that is not founded
+    - name: Leave a cluster waiting that is not bootstrapped
       when: init is skipped and record.founding != 'done'
       block:
         - name: Say so
           run_once: true
           ansible.builtin.debug:
-            msg: The nodes wait on their empty disks. To found the cluster, run this again with -e suanpan_init=true.
+            msg: The nodes wait on empty disks. To bootstrap the cluster, run this again with -e suanpan_init=true.
         - name: Start no client
           ansible.builtin.meta: end_play
 
@@ -246,7 +246,7 @@
   gather_facts: false
   become: true
   tasks:
-    - name: Update the clients of a founded cluster
+    - name: Update the clients of a bootstrapped cluster
       when: init is not skipped or record.founding == 'done'
       vars:
         chosen: "{{ services | rejectattr('kind', 'eq', 'node') }}"

@@ -1,6 +1,6 @@
 # Runs the cluster in <%workspace%>, each node in a container:
 #   docker compose --file compose.yaml up --detach
-# The first time, 'suanpan cluster init' then founds the cluster.
+# The first time, 'suanpan cluster init' then bootstraps the cluster.
 name: suanpan
 services:
   # <%#nodes%>

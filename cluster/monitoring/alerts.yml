@@ -64,7 +64,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "All running replicas of shard {{ $labels.shard }} lack runs. Requests that need them are refused."
+          summary: "All running replicas of shard {{ $labels.shard }} lack sorted runs, so some requests are refused."
           remedy: "Start the stopped nodes, or restore the files from a backup."
           runbook: "docs/operating/runbook.md#a-disk-is-damaged"
       # a credit stream has halted
@@ -320,7 +320,7 @@ groups:
           summary: "The disk of node {{ $labels.node }} syncs slowly, or falls behind with its runs."
           remedy: "Stop other programs that use this disk, or replace it."
           runbook: "docs/reference/metrics.md#alerts"
-      # a backfill, or the fetching of runs, makes no progress
+      # a backfill, or the fetching of sorted runs, makes no progress
       - alert: SuanpanEntriesMissing
         expr: "sum by (cluster, node) (suanpan_shard_missing_entries unless suanpan_shard_learner == 1) > 0 and sum by
           (cluster, node) (delta(suanpan_shard_missing_entries[10m])) >= 0 or sum by (cluster, node)

@@ -27,7 +27,7 @@ package struct SettlementAgent: Sendable {
         /// Submit these records, and bring the result of each.
         case submit([Instruction])
         /// Tell a shard that its transfers are back, as an operator.
-        case resume(OperateRequest)
+        case reopen(OperateRequest)
     }
 
     /// What a reply has shown.
@@ -218,12 +218,12 @@ package struct SettlementAgent: Sendable {
     package mutating func received(_ result: RecordResult, of id: TransactionID) { repair?.received(result, of: id) }
 
     package mutating func received(_ reply: OperateReply) -> Progress {
-        guard case .resume(let request) = step, let window = repair?.window else {
-            preconditionFailure("no shard was told to resume")
+        guard case .reopen(let request) = step, let window = repair?.window else {
+            preconditionFailure("no shard was told to reopen")
         }
         switch reply.result {
         case .done:
-            repair?.resumed()
+            repair?.reopened()
             return .advanced
         case .started: break
         default: receivedNothing()

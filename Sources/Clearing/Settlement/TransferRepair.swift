@@ -23,7 +23,7 @@ struct TransferRepair: Sendable {
         /// The shard has to say in which window it began the epoch.
         case asking
         case repairing
-        case resuming
+        case reopening
     }
 
     private static let batch = 1_024
@@ -67,7 +67,7 @@ struct TransferRepair: Sendable {
         case .asking: return .report(ReportRequest(shard: shard, window: .zero))
         case .repairing where !unsent.isEmpty: return .submit(unsent.suffix(Self.batch).reversed().map(\.repetition))
         case .repairing: return unread.last.map { .position($0) } ?? .visit(window)
-        case .resuming: return .resume(OperateRequest(.resumePayments(shard: shard, epoch: epoch, .transfersAreBack)))
+        case .reopening: return .reopen(OperateRequest(.reopen(shard: shard, epoch: epoch, .transfersAreBack)))
         }
     }
 
@@ -77,7 +77,7 @@ struct TransferRepair: Sendable {
     }
 
     /// The present shard waits for no transfers any more.
-    mutating func resumed() {
+    mutating func reopened() {
         paying.insert(shards[0])
         guard unread.isEmpty else { return phase = .repairing }
         shards.removeFirst()
@@ -140,7 +140,7 @@ struct TransferRepair: Sendable {
         unread = Set(bank.transfers.map(\.participant)).subtracting(equal).filter { slots.home(of: $0) == shard }
             .sorted()
         if unread.isEmpty || !paying.contains(shard) && short.isSuperset(of: unread) {
-            phase = .resuming
+            phase = .reopening
         } else if obstacle != nil {
             postpone()
         }

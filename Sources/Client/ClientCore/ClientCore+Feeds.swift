@@ -160,7 +160,7 @@ extension ClientCore {
         else { return fail(connection) }
         streams[at].subscription.next = frame.next
         // A connection ends with its epoch, so its hello has named the epoch of the frame.
-        let epoch = lineage.epochs.last { $0.number == frame.epoch } ?? .founding
+        let epoch = lineage.epochs.last { $0.number == frame.epoch } ?? .initial
         streams[at].subscription.epoch = epoch
         streams[at].failures = 0
         let part = NotificationBatch(

@@ -70,8 +70,8 @@ extension ClientCore {
                 "node \(hello.replica?.description ?? "?") of cluster \(hello.cluster) replied instead of node \(node)"
             refusal = Refusal(.wrongCluster, message: message)
         }
-        if refusal == nil, let digest = hello.digest, digest != foundingDigest ?? digest {
-            let message = "node \(node) belongs to another founding of this cluster, which does not know its payments"
+        if refusal == nil, let digest = hello.digest, digest != firstDigest ?? digest {
+            let message = "node \(node) is from another bootstrap of this cluster, which does not know its payments"
             refusal = Refusal(.wrongCluster, message: message)
         }
         if refusal == nil, hello.lineage.isSibling(of: lineage) {
@@ -85,7 +85,7 @@ extension ClientCore {
             out.actions.append(.connectionRefused(ConnectionID(UInt32(connection)), refusal))
             return fail(connection)
         }
-        foundingDigest = foundingDigest ?? hello.digest
+        firstDigest = firstDigest ?? hello.digest
         if hello.lineage.newest > lineage.newest {
             lineage = hello.lineage
             // A node that the disaster recovery has given up may still run, and decide payments of a lost history.
@@ -169,7 +169,7 @@ extension ClientCore {
         guard refusal.code.isTransient, !(routes[route].isFixed && refusal.code == .notLeader),
             refusal.code != .unavailableForGood, configuration.retriesLogged || !refusal.inDoubt
         else {
-            return refusedForGood(slot, refusal, now, &out)
+            return refusedPermanently(slot, refusal, now, &out)
         }
         unsend(slot)
         if refusal.code == .overloaded, !refusal.inDoubt, shedsRefused(slot, now) {
@@ -239,7 +239,7 @@ extension ClientCore {
         return replicas.compactMap { nodes[$0].mismatch }.first
     }
 
-    private mutating func refusedForGood(
+    private mutating func refusedPermanently(
         _ slot: Int32, _ refusal: Refusal, _ now: MonotonicTime, _ out: inout ClientOutput
     ) {
         let index = Int(slot)

@@ -27,8 +27,9 @@ package struct ClientCore {
     let topologyDigest: TopologyDigest
     var slab: PendingSlab
     var wheel: TimerWheel
-    /// The digest in the first hello of a node. A cluster that was founded again would decide a retry a second time.
-    var foundingDigest: TopologyDigest?
+    /// The digest in the first hello of a node. A cluster that was bootstrapped again would decide a retry a second
+    /// time.
+    var firstDigest: TopologyDigest?
     /// The newest epoch that any node has named in its hello.
     var lineage = Lineage()
     var watch: MapWatch

@@ -1,7 +1,7 @@
 import SuanpanClearingModel
 import SuanpanWire
 
-/// Where a subscriber resumes: the first payment of each shard that it has not received.
+/// Where a subscriber continues: the first payment of each shard that it has not received.
 ///
 /// As text it is `CLUSTER:NUMBER.NUMBER.…`, with a number for each shard. `now` in place of a number means that only
 /// later payments of the shard are wanted. After a disaster recovery a number is `EPOCH-NUMBER`.
@@ -14,7 +14,7 @@ public struct FeedCursor: Hashable, Sendable, CustomStringConvertible {
     package init(_ topology: ClusterTopology, from next: Ordinal) {
         cluster = topology.cluster
         self.next = Array(repeating: next, count: topology.shardCount)
-        epochs = Array(repeating: .founding, count: topology.shardCount)
+        epochs = Array(repeating: .initial, count: topology.shardCount)
     }
 
     /// Before the oldest payment that the cluster keeps.
@@ -48,14 +48,14 @@ public struct FeedCursor: Hashable, Sendable, CustomStringConvertible {
 
     /// The epoch in which a shard has given its number.
     package func epochID(of shard: ShardID) -> EpochID {
-        epochs.indices.contains(Int(shard.rawValue) - 1) ? epochs[Int(shard.rawValue) - 1] : .founding
+        epochs.indices.contains(Int(shard.rawValue) - 1) ? epochs[Int(shard.rawValue) - 1] : .initial
     }
 
     package func epoch(of shard: ShardID) -> Epoch { epochID(of: shard).number }
 
     /// The text form, to store.
     public var description: String {
-        let numbers = zip(epochs, next).map { $1 == Subscribe.now ? "now" : $0 == .founding ? "\($1)" : "\($0)-\($1)" }
+        let numbers = zip(epochs, next).map { $1 == Subscribe.now ? "now" : $0 == .initial ? "\($1)" : "\($0)-\($1)" }
         return "\(cluster):" + numbers.joined(separator: ".")
     }
 
@@ -68,7 +68,7 @@ public struct FeedCursor: Hashable, Sendable, CustomStringConvertible {
         epochs = []
         for number in parts[1].split(separator: ".", omittingEmptySubsequences: false) {
             let halves = number.split(separator: "-", maxSplits: 1, omittingEmptySubsequences: false)
-            guard let epoch = halves.count == 1 ? EpochID.founding : EpochID(halves[0]),
+            guard let epoch = halves.count == 1 ? EpochID.initial : EpochID(halves[0]),
                 let ordinal = number == "now" ? Subscribe.now.rawValue : UInt64(halves[halves.count - 1]),
                 number == "now" || ordinal <= Ordinal.count
             else { return nil }
@@ -94,7 +94,7 @@ package struct NotificationBatch: Sendable {
     package var lostAfter: WallTime?
 
     package init(
-        shard: ShardID, lines: [PaymentNotification], next: Ordinal, isExpired: Bool, epoch: EpochID = .founding,
+        shard: ShardID, lines: [PaymentNotification], next: Ordinal, isExpired: Bool, epoch: EpochID = .initial,
         lostAfter: WallTime? = nil
     ) {
         epochID = epoch

@@ -10,8 +10,8 @@ public struct EventBatch: Sendable {
     /// Each has a `payment` and its `decision`. Each shard sends a batch at once, and then at least every second, so
     /// this is often empty.
     public let events: [PaymentNotification]
-    /// Where to resume after this batch, in all shards. Store it atomically with what you book from the batch: then you
-    /// book each event exactly once.
+    /// Where to continue after this batch, in all shards. Store it atomically with what you book from the batch: then
+    /// you book each event exactly once.
     public let cursor: FeedCursor
     /// Whether earlier events may be missing, because the cluster no longer keeps their business day, or because
     /// they were given up after a disaster.

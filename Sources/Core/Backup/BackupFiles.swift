@@ -66,7 +66,7 @@ package enum BackupError: Error, Hashable, Sendable, CustomStringConvertible {
     case unfinished(ShardID)
     /// No replica has replied with the shard's newest entries.
     case unreachable(ShardID)
-    case otherFounding(NodeID)
+    case otherBootstrap(NodeID)
     /// The node is in a sibling epoch, or was restored from another backup.
     case otherHistory(NodeID, EpochID)
     /// The node lacks entries of the backup, or has others in their place, as after a start from an old disk image.
@@ -85,7 +85,7 @@ package enum BackupError: Error, Hashable, Sendable, CustomStringConvertible {
         case .damaged(let file): "\(file) is damaged: take it from a copy. \(refetch)"
         case .otherVersion(let error): "\(error)"
         case .foreign(let file):
-            "\(file) belongs to another cluster, founding or history: check the path and --dir. If the other files "
+            "\(file) is from another cluster, bootstrap or history: check the path and --dir. If the other files "
                 + "are yours, move this one away"
         case .missing(let file, let base):
             "\(file) is missing, which \(base) needs: take it from a copy. \(refetch)"
@@ -95,8 +95,8 @@ package enum BackupError: Error, Hashable, Sendable, CustomStringConvertible {
         case .unfinished(let shard): "\(name(shard)) is not backed up yet: let 'suanpan backup' catch up"
         case .unreachable(let shard):
             "no replica of \(name(shard)) has its newest entries: see 'suanpan cluster status'"
-        case .otherFounding(let node):
-            "node \(node) belongs to another founding than this backup: use an empty directory"
+        case .otherBootstrap(let node):
+            "node \(node) is from another bootstrap than this backup: use an empty directory"
         case .otherHistory(let node, let epoch):
             "node \(node) is in epoch \(epoch), which is another history than that of this backup. If it is left from "
                 + "a rehearsal, stop it. If it is the real cluster, keep this directory, and back up into an empty one"
@@ -117,7 +117,7 @@ package enum BackupError: Error, Hashable, Sendable, CustomStringConvertible {
 enum Name {
     static func map(_ number: UInt64) -> String { "map-\(padded(number))" }
     static func log(_ number: UInt64, writer: UInt64) -> String { "log-\(padded(number))-\(padded(writer))" }
-    static func run(_ name: RunName) -> String { "\(FileName.run(name))" }
+    static func run(_ name: SortedRunName) -> String { "\(FileName.run(name))" }
     static func checkpoint(of base: String) -> String { "checkpoint\(base.dropFirst(4)).state" }
 
     static func base(_ base: BackupBase, random: UInt64) -> String {
@@ -142,7 +142,7 @@ struct Envelope<Head: WireValue> {
     private static var magic: UInt64 { 0x314B_4142_4E41_5553 }  // "SUANBAK1"
 
     let cluster: ClusterID
-    let founding: UInt64
+    let bootstrapID: UInt64
     let head: Head
     /// Where the pieces of a log file begin.
     private(set) var end = 0
@@ -154,7 +154,7 @@ struct Envelope<Head: WireValue> {
         writer.u32(UInt32(map.activeVersion.rawValue))
         writer.u32(0)
         map.topology.cluster.encode(into: &writer)
-        writer.u64(map.founding)
+        writer.u64(map.bootstrapID)
         head.encode(into: &writer)
         writer.patch(u32: UInt32(writer.count - 40), at: 12)
         writer.u32(writer.checksum(from: 0))
@@ -177,12 +177,12 @@ struct Envelope<Head: WireValue> {
         var reader = WireReader(UnsafeRawBufferPointer(rebasing: slab.bytes[16..<end - 4]), version: version)
         do throws(WireError) {
             cluster = try ClusterID(decoding: &reader)
-            founding = try reader.u64()
+            bootstrapID = try reader.u64()
             head = try Head(decoding: &reader)
         } catch {
             throw .damaged(name)
         }
-        if let map, (cluster, founding) != (map.topology.cluster, map.founding) { throw .foreign(name) }
+        if let map, (cluster, bootstrapID) != (map.topology.cluster, map.bootstrapID) { throw .foreign(name) }
         // Entries of the required version may arrive before the map that makes it active.
         if let error = (head as? ClusterMap)?.requiredVersion.error(in: name) { throw .otherVersion(error) }
     }

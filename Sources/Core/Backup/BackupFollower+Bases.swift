@@ -5,7 +5,7 @@ import SuanpanWire
 /// Fetches checkpoints and sorted runs, and removes the files that no base needs any more.
 ///
 /// ```
-///   a node offers a base ──▶ its checkpoint ──▶ the runs that the backup lacks ──▶ the base's file
+///   a node offers a base ──▶ its checkpoint ──▶ the sorted runs that the backup lacks ──▶ the base's file
 /// ```
 /// If the node has removed a file meanwhile, it begins anew with another node. The finished runs stay.
 extension BackupFollower {
@@ -14,7 +14,7 @@ extension BackupFollower {
         var base: BackupBase
         var checkpoint: [UInt8] = []
         /// The sorted runs that remain to be downloaded; `nil` until the checkpoint is complete.
-        var runs: [RunFileCheck]?
+        var runs: [SortedRunFileCheck]?
     }
 
     /// The most log files that pruning examines in one tick.
@@ -65,7 +65,7 @@ extension BackupFollower {
             track.isCutOff = false
         }
         let newest = track.history.bases(among: bases, isHopeful: true).first?.base.checkpoint
-        // An older base may be the only way to the runs that the cluster lacks, so no newer one replaces it.
+        // An older base may be the only way to the sorted runs that the cluster lacks, so no newer one replaces it.
         if newest.map({ $0 >= base.checkpoint || reply.lacksRuns }) == true {
             track.offeredAt = max(ledgerTime, base.through.ledgerTime)
         } else {
@@ -97,7 +97,7 @@ extension BackupFollower {
             let present = try names()
             track.download!.base.runs = runs
             track.download!.runs = runs.filter { !present.contains(Name.run($0)) }.map {
-                RunFileCheck($0, cluster: cluster)
+                SortedRunFileCheck($0, cluster: cluster)
             }
         }
         guard let download = track.download, download.runs?.isEmpty == true else { return true }

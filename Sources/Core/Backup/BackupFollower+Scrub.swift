@@ -14,7 +14,7 @@ extension BackupFollower {
     struct Scrub {
         /// The files that this pass has still to read, the next one last, and the sorted run that it is reading.
         var unread: [String] = []
-        var run: RunFileCheck?
+        var run: SortedRunFileCheck?
         /// The last file that could not be read. It gets a second try in the next tick.
         var unreadable: String?
         var ticksUntilListing = 0
@@ -101,7 +101,7 @@ extension BackupFollower {
         if scrub.run.map({ Name.run($0.name) }) != name {
             let runs = name.hasSuffix(".run") ? bases.flatMap(\.base.runs) : []
             scrub.run = runs.first { name.hasSuffix("\($0.digest).run") && Name.run($0) == name }
-                .map { RunFileCheck($0, cluster: cluster) }
+                .map { SortedRunFileCheck($0, cluster: cluster) }
         }
         guard var run = scrub.run else { return 0 }
         let chunk = try files.read(name, offset: run.offset, count: BackupPart.chunkBytes)

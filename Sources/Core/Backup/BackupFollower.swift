@@ -123,7 +123,7 @@ package final class BackupFollower {
         return isSaved ? tracks.map(\.history.end) : nil
     }
 
-    /// Why the backup falls behind. It resumes by itself when the cause is gone.
+    /// Why the backup falls behind. It continues by itself when the cause is gone.
     package var problem: BackupError? {
         diskProblem ?? scrub.foreign.first?.problem ?? living.compactMap(\.problem).first
     }
@@ -219,7 +219,7 @@ package final class BackupFollower {
 
     private func doubt(about reply: BackupReply, of node: NodeID) -> BackupError? {
         guard let map else { return nil }
-        if reply.founding != map.founding { return .otherFounding(node) }
+        if reply.bootstrapID != map.bootstrapID { return .otherBootstrap(node) }
         let isRestoredElsewhere = reply.restoredIn > map.epoch && !hasMap(of: reply.restoredIn, in: reply.lineage)
         if isRestoredElsewhere || reply.lineage.isSibling(of: map.lineage) {
             return .otherHistory(node, reply.lineage.newest)

@@ -15,9 +15,11 @@ package struct BackupBase: WireStruct, Hashable {
     package var checkpoint: LogIndex
     /// The first entry that the kept days need.
     package var first: LogIndex
-    package var runs: [RunName]
+    package var runs: [SortedRunName]
 
-    package init(through: LogEnd, checkpoint: LogIndex = .zero, first: LogIndex = LogIndex(1), runs: [RunName] = []) {
+    package init(
+        through: LogEnd, checkpoint: LogIndex = .zero, first: LogIndex = LogIndex(1), runs: [SortedRunName] = []
+    ) {
         self.through = through
         self.checkpoint = checkpoint
         self.first = first
@@ -44,7 +46,7 @@ package enum BackupPart: WireValue, Hashable {
     case base
     case entries(after: LogIndex)
     case checkpoint(LogIndex, offset: Int)
-    case run(RunName, offset: Int)
+    case run(SortedRunName, offset: Int)
 
     package func encode(into writer: inout WireWriter) {
         switch self {
@@ -73,7 +75,7 @@ package enum BackupPart: WireValue, Hashable {
         case 0: self = .base
         case 1: self = .entries(after: LogIndex(UInt64(try number())))
         case 2: self = .checkpoint(LogIndex(UInt64(try number())), offset: try number())
-        case 3: self = .run(try RunName(decoding: &reader), offset: try number())
+        case 3: self = .run(try SortedRunName(decoding: &reader), offset: try number())
         case let tag: throw .invalid(field: "part of a backup", value: UInt64(tag))
         }
     }
@@ -122,7 +124,7 @@ package struct BackupReport: WireStruct, Hashable {
     /// A restore would lose what was decided in this time; `nil` = the backup is incomplete.
     package var age: MonotonicTime.Span?
 
-    package static let blank = BackupReport(place: "", epoch: .founding)
+    package static let blank = BackupReport(place: "", epoch: .initial)
 
     package mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
         try coder.field(&place)
@@ -176,7 +178,7 @@ package struct BackupRequest: Request, Hashable {
 package struct BackupReply: ClientMessage {
     package static let frameType = FrameType.backupReply
 
-    package var founding: UInt64
+    package var bootstrapID: UInt64
     package var mapNumber: UInt64
     /// As in the node's map.
     package var lineage = Lineage()
@@ -196,7 +198,7 @@ package struct BackupReply: ClientMessage {
 
     /// - Parameter map: the map that the node uses.
     package init(_ map: ClusterMap) {
-        founding = map.founding
+        bootstrapID = map.bootstrapID
         mapNumber = map.number
         lineage = map.lineage
         restoredIn = map.restoredIn
@@ -205,13 +207,13 @@ package struct BackupReply: ClientMessage {
     package static let blank = BackupReply(.blank)
 
     package mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
-        try coder.field(&founding)
+        try coder.field(&bootstrapID)
         try coder.field(&mapNumber)
         try coder.field(&lineage)
         try coder.field(&restoredIn)
         try coder.field(&applied)
         try coder.field(&isCurrent, "current replica")
-        try coder.field(&lacksRuns, "lack of runs")
+        try coder.field(&lacksRuns, "lack of sorted runs")
         try coder.field(&previous)
         try coder.field(&term)
         try coder.rest(&bytes)

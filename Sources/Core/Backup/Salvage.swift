@@ -71,8 +71,8 @@ extension VerifiedBackup {
             stretch.base = stored
             stretch.missing.entries = UInt64(max(0, history.start.index - base.first.previous))
             let today = map.topology.calendar.day(at: base.through.ledgerTime).rawValue
-            func days(_ count: Int, of kind: RunKind) -> [BusinessDay] {
-                // A run counts only when the ledger has reached its end.
+            func days(_ count: Int, of kind: SortedRunKind) -> [BusinessDay] {
+                // A sorted run counts only when the ledger has reached its end.
                 let lacksRun = base.runs.contains { run in
                     let isBeyond = history.end.index < base.through.index && run.ordinals.upperBound > stretch.next
                     return run.kind == kind && (isBeyond || !stored.base.runs.contains(run))

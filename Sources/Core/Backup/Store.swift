@@ -64,7 +64,7 @@ struct Store {
         var tips: [ShardID: Piece] = [:]
         var pieces: [LogEnd: Piece] = [:]
         /// For each log position at which no earlier piece ends, the first file with a piece that begins there.
-        var claims: [LogEnd: String] = [:]
+        var startFiles: [LogEnd: String] = [:]
         for name in names {
             if name.hasPrefix("log-"), name.hasSuffix(".damaged") { readSetAside(name) }
             guard let number = Name.numbers(in: name, of: "log")?[0] else { continue }
@@ -77,7 +77,7 @@ struct Store {
                 offset += Int(piece.length)
                 allPieces.append(piece)
                 if tips[piece.end.shard]?.end.isBehind(piece.end) ?? true { tips[piece.end.shard] = piece }
-                if pieces[piece.before] == nil, claims[piece.before] == nil { claims[piece.before] = name }
+                if pieces[piece.before] == nil, startFiles[piece.before] == nil { startFiles[piece.before] = name }
                 if !piece.isEmpty { pieces[piece.end] = piece }
             }
         }
@@ -89,7 +89,7 @@ struct Store {
             }
             history.pieces.reverse()
             histories[shard] = history
-            firstFiles[shard] = claims[history.start]
+            firstFiles[shard] = startFiles[history.start]
         }
     }
 
@@ -157,7 +157,7 @@ package struct VerifiedBackup {
     /// What is damaged or missing. Only `init(salvaging:)` allows any.
     package private(set) var problems: [BackupError]
     /// The sorted runs that were checked, with the digest at their start.
-    private var runs: [RunName: UInt64] = [:]
+    private var runs: [SortedRunName: UInt64] = [:]
 
     package var content: DisasterRecovery.Backup {
         var content = DisasterRecovery.Backup(map: map, ends: store.shards.compactMap(end))
@@ -257,7 +257,7 @@ package struct VerifiedBackup {
         guard [checkpoint.info.term, .zero].contains(history.term(at: stored.base.checkpoint)) else {
             throw .damaged(stored.name)
         }
-        for kind in RunKind.allCases {
+        for kind in SortedRunKind.allCases {
             var (ordinal, digest) = checkpoint.border
             for (position, name) in stored.base.runs.filter({ $0.kind == kind }).reversed().enumerated() {
                 let end = name.ordinals.upperBound
@@ -271,9 +271,9 @@ package struct VerifiedBackup {
         }
     }
 
-    mutating func startDigest(of name: RunName) throws(BackupError) -> UInt64 {
+    mutating func startDigest(of name: SortedRunName) throws(BackupError) -> UInt64 {
         if let digest = runs[name] { return digest }
-        var file = RunFileCheck(name, cluster: map.topology.cluster)
+        var file = SortedRunFileCheck(name, cluster: map.topology.cluster)
         while !file.isComplete {
             let chunk = try store.files.read(Name.run(name), offset: file.offset, count: BackupPart.chunkBytes)
             guard file.take(chunk) else { throw .damaged(Name.run(name)) }

@@ -60,8 +60,8 @@ public struct ClusterMap: Hashable, Sendable {
 
     /// 1 for the first map, and one more with each change. The upper 24 bits are the `epoch`.
     public var number: UInt64 = 1
-    /// The random number of the `cluster init` that founded the cluster. Nodes of two foundings refuse each other.
-    public var founding: UInt64
+    /// A random number that `cluster init` has drawn. Nodes of two bootstraps refuse each other.
+    public var bootstrapID: UInt64
     /// Every node's program must know this version. Only `admin upgrade` raises it.
     public var requiredVersion = ClusterVersion.highest
     /// The version that leaders write. It follows `requiredVersion` when no node can start an older program any more.
@@ -70,7 +70,7 @@ public struct ClusterMap: Hashable, Sendable {
     public var edits: UInt64 = 0
     /// Only the nodes and placements of the topology ever change.
     public var topology: ClusterTopology
-    /// The placements at the founding. They give each shard its first members, and the directory its room for
+    /// The placements at the bootstrap. They give each shard its first members, and the directory its room for
     /// participants.
     public var firstPlacements: [ShardPlacement]
     /// The last incarnation that each node was given, in ascending order. Dropped nodes stay here.
@@ -97,8 +97,8 @@ public struct ClusterMap: Hashable, Sendable {
     public var backup = ""
 
     /// The first map of a cluster.
-    public init(_ topology: ClusterTopology, founding: UInt64) {
-        self.founding = founding
+    public init(_ topology: ClusterTopology, bootstrapID: UInt64) {
+        self.bootstrapID = bootstrapID
         self.topology = topology
         firstPlacements = topology.placements
         incarnations = topology.nodes.map { ReplicaID(node: $0.id, incarnation: .first) }

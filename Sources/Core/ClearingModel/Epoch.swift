@@ -15,7 +15,7 @@ public struct EpochID: Hashable, Comparable, Codable, Sendable, CustomStringConv
     public var random: UInt64
 
     /// The epoch in which every cluster begins.
-    public static let founding = EpochID(.zero, random: 0)
+    public static let initial = EpochID(.zero, random: 0)
 
     public init(_ number: Epoch, random: UInt64) {
         self.number = number
@@ -44,7 +44,7 @@ public struct Lineage: Hashable, Codable, Sendable {
 
     public init(_ epochs: [EpochID] = []) { self.epochs = epochs }
 
-    public var newest: EpochID { epochs.last ?? .founding }
+    public var newest: EpochID { epochs.last ?? .initial }
 
     /// Whether this is the other epoch, or a descendant of it.
     public func continues(_ other: Lineage) -> Bool { epochs.starts(with: other.epochs) }

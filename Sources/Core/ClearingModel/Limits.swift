@@ -53,7 +53,7 @@ public enum Limits {
     public static let connectionSubscriptions = 512
     /// Subscriptions of one account to one shard on one node that are for the same participant or certificate.
     public static let listenerSubscriptions = 16
-    /// While this many bytes wait for a connection, its subscriptions get nothing. They resume from their cursors
+    /// While this many bytes wait for a connection, its subscriptions get nothing. They continue from their cursors
     /// later. Reading the log again is expensive, so the lines of one full entry (1.3 MB) must not fill the window.
     public static let feedWindowBytes = 4 << 20
     /// A node reads at most this many bytes of old entries for subscribers at a time. A single entry may be larger.
@@ -163,7 +163,7 @@ public enum Limits {
     /// In microseconds: one hour. An idle leader writes an empty entry this often, so that only an outage makes a log
     /// old.
     public static let idleEntryInterval: UInt64 = 3_600_000_000
-    /// A node closes a link, and dials again, after this silence. Notices arrive every heartbeat interval.
+    /// A node closes a link, and dials again, after this silence. A live peer sends node heartbeats.
     public static let linkSilence = MonotonicTime.Span.seconds(1)
 
     // Log
@@ -183,7 +183,7 @@ public enum Limits {
     public static let diskReserveBytes = 1 << 30
 
     // Sorted runs (docs/internals/decisions/0034-runs.md)
-    /// Ordinals in a memtable, and in a run of the lowest level.
+    /// Ordinals in a memtable, and in a sorted run of the lowest level.
     public static let runRecords = 1 << 18
     /// So many sorted runs merge into one of the next level. The runs of the top level have 2²⁷ ordinals, and never
     /// merge.

@@ -66,7 +66,7 @@ public enum RareEvent: Int, CaseIterable, Sendable {
     case replicaMoved
     /// A node has deleted the state of a replica that is no member any more.
     case replicaRemoved
-    /// A removed replica has resumed its log, because the map wants it again.
+    /// A removed replica has continued its log, because the map wants it again.
     case removedReplicaReturned
     /// A node on an empty disk has got an incarnation.
     case nodeAdmitted

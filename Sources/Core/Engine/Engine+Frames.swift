@@ -37,7 +37,7 @@ extension Engine {
         guard phase != .failed, let connection = links.connections[id] else { return }
         links.closed(connection)
         payments.subscriptions.ended(connection)
-        copies.connectionEnded(id, "connection lost")
+        stateTransfer.connectionEnded(id, "connection lost")
         replicas.connectionEnded(connection)
         dispatchEvents()
     }
@@ -130,10 +130,10 @@ extension Engine {
         switch arrival {
         case .newcomer(let node, let replica): placement.meet(node, as: replica, on: connection)
         case .peer(let peer, let replaced):
-            if let replaced { copies.connectionEnded(replaced, "connection replaced") }
+            if let replaced { stateTransfer.connectionEnded(replaced, "connection replaced") }
             replicas.compareReplicas(with: peer)
             payments.connected(to: peer)
-            notices.introduce(to: peer)
+            heartbeats.introduce(to: peer)
         }
     }
 
@@ -144,7 +144,7 @@ extension Engine {
         func message<V: WireValue>(_: V.Type) throws(WireError) -> V { try V.decode(body, version: header.version) }
         switch header.type {
         case .raft: try replicas.step(&reader, from: replica)
-        case .notice: notices.receive(try message(NodeNotice.self), from: replica.node, connection)
+        case .nodeHeartbeat: heartbeats.receive(try message(NodeHeartbeat.self), from: replica.node, connection)
         case .creditBatch:
             payments.receive(.batch(try CreditBatch(decoding: body, key: payments.hashKey)), from: replica.node)
         case .creditConfirmation:
@@ -160,19 +160,19 @@ extension Engine {
             payments.leader(of: shard)?.receive(update)
         case .snapshotChunk:
             let (chunk, bytes) = try SnapshotChunk.decode(&reader)
-            copies.snapshotReceiver.receive(chunk, bytes, from: replica, connection.id)
-        case .snapshotReply: copies.receive(try message(SnapshotReply.self), from: replica)
+            stateTransfer.snapshotReceiver.receive(chunk, bytes, from: replica, connection.id)
+        case .snapshotReply: stateTransfer.receive(try message(SnapshotReply.self), from: replica)
         case .recordRequest: try payments.duplicateCheck.receiveRequest(&reader, from: replica.node)
-        case .repairRequest: copies.receive(try message(RepairRequest.self), from: replica.node)
-        case .repairReply: copies.receive(try message(RepairReply.self), from: replica.node)
+        case .repairRequest: stateTransfer.receive(try message(RepairRequest.self), from: replica.node)
+        case .repairReply: stateTransfer.receive(try message(RepairReply.self), from: replica.node)
         case .recordReply: try payments.duplicateCheck.receiveReply(&reader, from: replica.node)
         case .runListRequest, .runListReply, .runRequest, .runReply:
-            try copies.runCopier.receive(header.type, &reader, from: replica.node)
+            try stateTransfer.runCopier.receive(header.type, &reader, from: replica.node)
         case .clusterMap: placement.receive(try message(ClusterMap.self), on: connection)
         case .nodeReport: placement.receive(try message(NodeReport.self), from: replica)
         case .removal: placement.receive(try message(Removal.self), from: replica.node)
-        case .recallRequest: payments.receive(try message(RecallRequest.self), from: replica.node)
-        case .recallReply: payments.directoryLeader?.receive(try message(RecallPage.self))
+        case .resyncRequest: payments.receive(try message(ResyncRequest.self), from: replica.node)
+        case .resyncReply: payments.directoryLeader?.receive(try message(ResyncPage.self))
         case .goodbye: connection.saidGoodbye = true
         case .refusal: links.heardRefusal(try Refusal.decode(body), of: replica.node, connection)
         default: links.refuseAndClose(connection, .malformed, "a peer does not send \(header.type)")
@@ -225,14 +225,15 @@ extension Engine {
         case .census: try serve(CensusRequest.self) { describeNodes($0, reply) }
         case .mapEdit: try serve(MapEditRequest.self) { placement.edit($0, reply, connection) }
         case .found:
-            try serve(FoundRequest.self) { _ in
-                links.send(FoundReply(node: me.node, state: .started, founding: context.map.founding), to: reply)
+            try serve(BootstrapRequest.self) { _ in
+                links.send(
+                    BootstrapReply(node: me.node, state: .started, bootstrapID: context.map.bootstrapID), to: reply)
             }
         case .recovery: try serve(RecoveryRequest.self) { placement.serve($0, reply, connection) }
-        case .backup: try serve(BackupRequest.self) { copies.backupSource.serve($0, reply) }
+        case .backup: try serve(BackupRequest.self) { stateTransfer.backupSource.serve($0, reply) }
         case .restore:
             try serve(RestoreRequest.self) { request throws(WireError) in
-                try copies.restoreTarget.serve(request, reply)
+                try stateTransfer.restoreTarget.serve(request, reply)
             }
         case .node: try serve(NodeRequest.self) { context.effects.nodeRequests.append(($0, reply)) }
         case .subscribe: payments.subscriptions.subscribe(try Subscribe.decode(body), reply, connection)

@@ -10,11 +10,11 @@ import SuanpanWire
 /// hands frames, times and those values to their owner (docs/internals/decisions/0046-owners.md).
 ///
 /// ```
-///   Placement   the cluster map, moves of replicas, transfers of leadership
-///   Copies      snapshots, repairs, old entries and sorted runs, backups
-///   Payments    admission, leaders, credits, replies, queries, subscriptions
-///   Replicas    Raft groups, ledgers, the log, sorted runs, checkpoints
-///   Links       connections, peers, who leads which shard
+///   Placement       the cluster map, moves of replicas, transfers of leadership
+///   StateTransfer   snapshots, repairs, old entries and sorted runs, backups
+///   Payments        admission, leaders, credits, replies, queries, subscriptions
+///   Replicas        Raft groups, ledgers, the log, sorted runs, checkpoints
+///   Links           connections, peers, who leads which shard
 /// ```
 /// In each iteration of the event loop, the node passes on everything that has arrived, calls `endIteration`, and then
 /// carries out the `effects`. Nothing here waits. Each payment costs only a check, one copy, its decision and its
@@ -24,9 +24,9 @@ package final class Engine: NodePart {
     let links: Links
     let replicas: Replicas
     let payments: Payments
-    let copies: Copies
+    let stateTransfer: StateTransfer
     let placement: Placement
-    let notices: Notices
+    let heartbeats: NodeHeartbeats
     /// When the owners last did the work that is due once a second.
     private var watchedAt = MonotonicTime(0)
     /// The last reply to a `cluster` request, and the loop iteration in which it was written.
@@ -40,9 +40,9 @@ package final class Engine: NodePart {
         links = Links(context)
         replicas = Replicas(context, links)
         payments = Payments(context, links, replicas)
-        copies = Copies(context, links, replicas)
-        placement = Placement(context, links, replicas, payments, copies)
-        notices = Notices(context, links, replicas, payments)
+        stateTransfer = StateTransfer(context, links, replicas)
+        placement = Placement(context, links, replicas, payments, stateTransfer)
+        heartbeats = NodeHeartbeats(context, links, replicas, payments)
         singleSubmits = SingleSubmits(shardCount: replicas.groups.shardCount)
     }
 
@@ -62,7 +62,7 @@ package final class Engine: NodePart {
         }
         payments.propose()
         drainLog()
-        copies.continueInstalls()
+        stateTransfer.continueInstalls()
         replicas.continueWrites()
         links.flushPeers()
         // Payments wait for other nodes, so subscribers come after them.
@@ -74,10 +74,10 @@ package final class Engine: NodePart {
     private func applyAndReply(_ group: Group, loaded: [RaftEntry] = []) {
         var turn = ApplyTurn(group: group, loaded: loaded[...])
         while let applied = replicas.applyNext(&turn) {
-            payments.reply(to: applied, of: group)
+            payments.entryApplied(applied, of: group)
             guard group.shard.isDirectory else { continue }
             placement.directoryApplied(applied)
-            if applied.entry.kind == .data { notices.broadcast() }
+            if applied.entry.kind == .data { heartbeats.broadcast() }
         }
         payments.queries.serve(group)
     }
@@ -122,8 +122,8 @@ package final class Engine: NodePart {
         observe(now, wall)
         if !hasReadSockets { links.linkWatch.holdFailureDetection(now) }
         if phase == .starting {
-            // The log replay may take long. Without notices, the peers would take the silence for a network failure.
-            if links.linkWatch.isDue(now) { notices.broadcast() }
+            // The log replay may take long. Without heartbeats, the peers would take the silence for a network failure.
+            if links.linkWatch.isDue(now) { heartbeats.broadcast() }
             // A log that had no room for its first segment opens as soon as there is room.
             if replicas.isDiskFull, beginsSecond() { replicas.checkFreeSpace() }
         }
@@ -133,7 +133,7 @@ package final class Engine: NodePart {
         if links.linkWatch.isDue(now) {
             links.endSilentLinks()
             links.compareLinks()
-            notices.broadcast()
+            heartbeats.broadcast()
             payments.heartbeat()
             placement.preferReadyLeaders()
         }
@@ -144,11 +144,11 @@ package final class Engine: NodePart {
             links.watch()
             replicas.watch()
             payments.watch()
-            copies.watch()
+            stateTransfer.watch()
             placement.watch()
             drainLog()
         }
-        copies.tick()
+        stateTransfer.tick()
         placement.tick()
         dispatchEvents()
     }
@@ -189,7 +189,7 @@ package final class Engine: NodePart {
 
     private func dispatch(_ event: ReplicaEvent) {
         switch event {
-        case .noticeDue: notices.broadcast()
+        case .nodeHeartbeatDue: heartbeats.broadcast()
         case .loaded(let group, let entries): applyAndReply(group, loaded: entries)
         case .lostLeadership(let group):
             payments.endLeadership(of: group)
@@ -197,12 +197,14 @@ package final class Engine: NodePart {
         case .readConfirmed(let group, let token, let index): payments.queries.confirmed(token, at: index, group)
         case .readRefused(let group, let token): payments.queries.fail(token, group)
         case .ledgerReplaced(let group): payments.ledgerReplaced(in: group)
-        case .needsSnapshot(let group, let follower): copies.snapshotSender.begin(of: group, to: follower)
-        case .snapshotWritten(let shard, let index, let bytes): copies.snapshotReceiver.written(shard, index, bytes)
-        case .snapshotFailed(let shard, let index, let error): copies.snapshotReceiver.unwritten(shard, index, error)
-        case .checkpointDurable(let group, let index): copies.checkpointDurable(group, index)
-        case .checkpointFailed(let group, let index): copies.snapshotReceiver.checkpointFailed(group, index)
-        case .runRepairAdvanced: copies.runCopier.requestBlocks()
+        case .needsSnapshot(let group, let follower): stateTransfer.snapshotSender.begin(of: group, to: follower)
+        case .snapshotWritten(let shard, let index, let bytes):
+            stateTransfer.snapshotReceiver.written(shard, index, bytes)
+        case .snapshotFailed(let shard, let index, let error):
+            stateTransfer.snapshotReceiver.unwritten(shard, index, error)
+        case .checkpointDurable(let group, let index): stateTransfer.checkpointDurable(group, index)
+        case .checkpointFailed(let group, let index): stateTransfer.snapshotReceiver.checkpointFailed(group, index)
+        case .runRepairAdvanced: stateTransfer.runCopier.requestBlocks()
         case .diskFull: placement.transferAllLeaderships()
         case .scrubBegan: placement.scrubMap()
         case .membershipCommitted: placement.hurryMoves()

@@ -20,8 +20,8 @@ package enum FileName: Hashable, Sendable, CustomStringConvertible {
     /// A snapshot that a peer is sending.
     case snapshotIncoming(ShardID, LogIndex)
     /// A sorted part of the index, and the file that becomes one when it is complete.
-    case run(RunName)
-    case runTemporary(RunName)
+    case run(SortedRunName)
+    case runTemporary(SortedRunName)
 
     /// Whether the file is a segment or the spare segment. These files are always written in whole blocks.
     package var isSegment: Bool {
@@ -50,7 +50,7 @@ package enum FileName: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
-    private static func stem(_ run: RunName) -> String {
+    private static func stem(_ run: SortedRunName) -> String {
         "\(run.kind == .ids ? "ids" : "refunds")-\(padded(UInt64(run.shard.rawValue), 5))-"
             + "\(padded(run.from.rawValue, 15))-\(padded(run.to.rawValue, 15))-\(run.version)-"
             + padded(run.digest, 20)
@@ -68,9 +68,10 @@ package enum FileName: Hashable, Sendable, CustomStringConvertible {
             .checkpointTemporary(shard), .snapshotIncoming(shard, index),
         ]
         if numbers.count == 7, numbers[1] < numbers[2], numbers[2] <= Ordinal.count {
-            let kind: RunKind = text.hasPrefix("ids") ? .ids : .refunds
+            let kind: SortedRunKind = text.hasPrefix("ids") ? .ids : .refunds
             let ordinals = Ordinal(numbers[1])..<Ordinal(numbers[2])
-            let run = RunName(kind, shard, ordinals, digest: numbers[4], version: ClusterVersion(field: numbers[3]))
+            let run = SortedRunName(
+                kind, shard, ordinals, digest: numbers[4], version: ClusterVersion(field: numbers[3]))
             names = [.run(run), .runTemporary(run)]
         }
         guard let found = names.first(where: { $0.description == text }) else { return nil }

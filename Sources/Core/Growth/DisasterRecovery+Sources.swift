@@ -56,7 +56,7 @@ extension DisasterRecovery {
             guard let empty else { throw .noPlace(shard, map.wanted(shard)) }
             chosen = Source(node: empty, end: end, needsBackup: true, usesBackup: true)
         } else {
-            // An empty directory recalls what the shards know.
+            // An empty directory resyncs from the shards.
             guard shard.isDirectory || hasNeverStarted(shard, map) else { throw .nothingLeft(shard) }
             guard let empty else { throw .noPlace(shard, map.wanted(shard)) }
             let end = LogEnd(shard, index: .zero, term: .zero, ledgerTime: .zero)

@@ -54,8 +54,8 @@ package struct DisasterRecovery: Sendable {
         case nothingLeft(ShardID)
         /// No node has the shard, and none of these nodes runs on an empty disk to take it.
         case noPlace(ShardID, [NodeID])
-        /// The node belongs to another founding than the others, or than the backup.
-        case otherFounding(NodeID)
+        /// The node is from another bootstrap than the others, or than the backup.
+        case otherBootstrap(NodeID)
         /// The program of this node does not know the version of the data. Without a node, it is this program.
         case oldProgram(NodeID?, ClusterVersion)
         /// The epochs, or the room for losses in the map, are used up.
@@ -278,7 +278,7 @@ package struct DisasterRecovery: Sendable {
         for reply in survivors {
             let node = reply.replica.node
             if lost.contains(node) { throw .running(node) }
-            if reply.map?.founding != map.founding { throw .otherFounding(node) }
+            if reply.map?.bootstrapID != map.bootstrapID { throw .otherBootstrap(node) }
             // Only a node's map proves that a disk was given up. All disks may be older than the backup.
             let own = survivors.compactMap(\.map).max { $0.number < $1.number } ?? map
             guard own.admits(reply.replica, from: reply.map?.epoch ?? .zero),

@@ -26,18 +26,18 @@ extension LoadedCheckpoint {
 }
 
 /// Checks the file of a sorted run while its blocks pass by.
-package struct RunFileCheck {
-    package static let blockBytes = RunBlocks.size
+package struct SortedRunFileCheck {
+    package static let blockBytes = SortedRunBlocks.size
 
-    package let name: RunName
+    package let name: SortedRunName
     /// The bytes that were checked.
     package private(set) var offset = 0
-    private let format: RunBlocks
-    private var header: RunHeader?
+    private let format: SortedRunBlocks
+    private var header: SortedRunHeader?
 
-    package init(_ name: RunName, cluster: ClusterID) {
+    package init(_ name: SortedRunName, cluster: ClusterID) {
         self.name = name
-        format = RunBlocks(name, cluster: cluster)
+        format = SortedRunBlocks(name, cluster: cluster)
     }
 
     package var isComplete: Bool { header.map { offset >= $0.bytes } ?? false }
@@ -46,9 +46,9 @@ package struct RunFileCheck {
     /// Returns false if the next bytes are wrong, or there are none.
     package mutating func take(_ chunk: Slab) -> Bool {
         defer { withExtendedLifetime(chunk) {} }
-        if offset == 0 { header = RunHeader(chunk.bytes, of: name, format) }
-        guard let header, !isComplete, chunk.count > 0, chunk.count % RunBlocks.size == 0 else { return false }
-        let blocks = (offset / RunBlocks.size..<header.blocks).prefix(chunk.count / RunBlocks.size)
+        if offset == 0 { header = SortedRunHeader(chunk.bytes, of: name, format) }
+        guard let header, !isComplete, chunk.count > 0, chunk.count % SortedRunBlocks.size == 0 else { return false }
+        let blocks = (offset / SortedRunBlocks.size..<header.blocks).prefix(chunk.count / SortedRunBlocks.size)
         offset += chunk.count
         return format.areIntact(blocks, in: chunk.bytes)
     }

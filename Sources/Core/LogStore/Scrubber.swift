@@ -19,7 +19,7 @@ package final class Scrubber {
         case header(CheckpointInfo)
         /// Sections of a checkpoint. `checksum` covers the `done` bytes that were read of the first section.
         case sections(CheckpointInfo, ArraySlice<CheckpointHeader.Section>, done: Int, checksum: UInt32)
-        case blocks(Run, Range<Int>)
+        case blocks(SortedRun, Range<Int>)
     }
 
     package private(set) var progress = NodeStatus.Scrub()
@@ -27,7 +27,7 @@ package final class Scrubber {
     package private(set) var finishedAt: MonotonicTime
     /// Whether an operator waits for this pass, so that it makes no pauses.
     package private(set) var isHurried = false
-    private let runs: RunStore
+    private let runs: SortedRunStore
     private let period: MonotonicTime.Span
     /// The files that are left in this pass. `part` belongs to the first one.
     private var files: ArraySlice<(name: FileName, bytes: Int)> = []
@@ -35,7 +35,7 @@ package final class Scrubber {
     private var read: (range: Range<Int>, result: DiskCompletion.Result?)?
     private var due: MonotonicTime
 
-    package init(_ runs: RunStore, period: MonotonicTime.Span, now: MonotonicTime) {
+    package init(_ runs: SortedRunStore, period: MonotonicTime.Span, now: MonotonicTime) {
         self.runs = runs
         self.period = period
         finishedAt = now
@@ -150,7 +150,8 @@ package final class Scrubber {
             let section = sections[sections.startIndex]
             return (Int(section.offset) + done..<Int(section.offset + section.length)).prefix(Self.readBytes)
         case .blocks(_, let blocks):
-            return (blocks.lowerBound * RunBlocks.size..<blocks.upperBound * RunBlocks.size).prefix(Self.readBytes)
+            return (blocks.lowerBound * SortedRunBlocks.size..<blocks.upperBound * SortedRunBlocks.size).prefix(
+                Self.readBytes)
         }
     }
 
@@ -193,7 +194,7 @@ package final class Scrubber {
             return sections.count > 1 ? .sections(info, sections.dropFirst(), done: 0, checksum: 0) : nil
         case .blocks(let run, let blocks):
             guard run.isSound, !run.isRetired else { return nil }
-            let done = blocks.prefix(range.count / RunBlocks.size)
+            let done = blocks.prefix(range.count / SortedRunBlocks.size)
             if run.format.areIntact(done, in: slab.bytes) {
                 return done == blocks ? nil : .blocks(run, blocks.dropFirst(done.count))
             }

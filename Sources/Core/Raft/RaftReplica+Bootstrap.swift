@@ -1,8 +1,8 @@
 import SuanpanClearingModel
 
-// Bootstrap. A replica on a new disk cannot know why the disk is new. The group may be new. Or the disk may replace a
-// lost one that contained votes and acknowledged entries: an operator can give both the same replica id. So the replica
-// starts as recovering (`Fence.noVote`), and neither votes nor acknowledges. One of two things ends that:
+// A group's bootstrap. A replica on a new disk cannot know why the disk is new. The group may be new. Or the disk may
+// replace a lost one that contained votes and acknowledged entries: an operator can give both the same replica id. So
+// the replica starts as recovering (`Fence.noVote`), and neither votes nor acknowledges. One of two things ends that:
 //
 // - The group exists already. Then a leader sends a recovery grant as usual (see RaftReplica+Recovering.swift).
 // - The group is new: all voters had new disks at the same moment. To prove this, every boot has a random nonce. A
@@ -22,7 +22,7 @@ import SuanpanClearingModel
 // until an operator decides (`RaftReplica.recoverUnsafely`).
 
 /// What a replica on a new disk has heard from the other voters.
-struct Bootstrap: Sendable {
+struct GroupBootstrap: Sendable {
     typealias Announcement = (replica: ReplicaID, start: RaftMessage.RecoveryNonce, all: UInt64)
 
     private var heard: [Announcement] = []

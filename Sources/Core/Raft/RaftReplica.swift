@@ -85,7 +85,7 @@ package struct RaftReplica: Sendable {
     var nonce: RaftMessage.RecoveryNonce
     /// Whether the disk was new at this start; see RaftReplica+Bootstrap.swift.
     let isOnNewDisk: Bool
-    var bootstrap: Bootstrap
+    var bootstrap: GroupBootstrap
     package internal(set) var halted: HaltReason?
     /// The last epoch at whose start the group had lost its quorum; see RaftReplica+UnsafeRecovery.swift.
     var lostIn = Epoch.zero
@@ -162,7 +162,7 @@ package struct RaftReplica: Sendable {
         var nonces = SeededRandom(seed: ~seed)
         nonce = RaftMessage.RecoveryNonce(rawValue: nonces.next())
         isOnNewDisk = fence.contains(.noVote) && recovered.hardState.term == .zero && log.lastIndex == .zero
-        bootstrap = Bootstrap(now: now)
+        bootstrap = GroupBootstrap(now: now)
         let readable = min(log.lastIndex, holeIndex?.previous ?? log.lastIndex)
         commit = max(start, min(recovered.hardState.commit, readable))
         savedCommit = commit

@@ -31,7 +31,7 @@ public struct Hello: ClientMessage, Hashable {
         case peer = 1
         /// A node that serves a client.
         case node = 2
-        /// A node that lacks an incarnation or a map. It serves only `FoundRequest`.
+        /// A node that lacks an incarnation or a map. It serves only `BootstrapRequest`.
         case newcomer = 3
     }
 

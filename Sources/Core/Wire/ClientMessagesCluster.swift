@@ -57,7 +57,7 @@ public struct GroupStatus: WireStruct, Hashable {
     public var term: Term
     public var commit: LogIndex
     public var applied: LogIndex
-    /// The last entry in the replying node's log. It shows who has the most entries after a quorum is lost for good.
+    /// The last entry in the replying node's log. It shows who has the most entries after a quorum is permanently lost.
     public var lastIndex: LogIndex
     public var lastTerm: Term
     /// Ledger time of the last entry that the replying node has applied.

@@ -42,7 +42,7 @@ public struct Subscribe: ClientMessage, Hashable {
 
     public init(
         shard: ShardID, filter: FeedFilter = .results, participant: ParticipantID = .none, cluster: ClusterID,
-        next: Ordinal = Subscribe.now, epoch: EpochID = .founding
+        next: Ordinal = Subscribe.now, epoch: EpochID = .initial
     ) {
         self.shard = shard
         self.filter = filter

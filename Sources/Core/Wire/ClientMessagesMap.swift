@@ -3,12 +3,12 @@ import SuanpanClearingModel
 /// The map's number is encoded first. The topology's encoding leaves out what clients do not need, so those fields
 /// follow it.
 extension ClusterMap: WireStruct {
-    public static let blank = ClusterMap(.blank, founding: 0)
+    public static let blank = ClusterMap(.blank, bootstrapID: 0)
 
     public mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
         try coder.field(&number)
         try coder.check(number > 0 && number >> 53 == 0, "map number", number)
-        try coder.field(&founding)
+        try coder.field(&bootstrapID)
         try coder.field(&requiredVersion)
         try coder.field(&activeVersion)
         try coder.check(.first <= activeVersion && activeVersion <= requiredVersion, "version", activeVersion.rawValue)
@@ -36,7 +36,7 @@ extension ClusterMap: WireStruct {
 }
 
 extension EpochID: WireStruct {
-    public static let blank = EpochID.founding
+    public static let blank = EpochID.initial
 
     public mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
         try coder.field(&number)
@@ -98,8 +98,8 @@ extension CityDistance: WireStruct {
 }
 
 /// One step of `cluster init` on one node. Also a node on an empty disk serves it.
-public struct FoundRequest: Request, Hashable {
-    public typealias Reply = FoundReply
+public struct BootstrapRequest: Request, Hashable {
+    public typealias Reply = BootstrapReply
     public static let frameType = FrameType.found
 
     public enum Step: UInt8, Sendable, CaseIterable {
@@ -127,10 +127,10 @@ public struct FoundRequest: Request, Hashable {
     public var senders: Senders { .operators }
     public func target(_ slots: SlotMap) -> RequestTarget { .node(node) }
 
-    public static let blank = FoundRequest(.inspect, to: .zero)
+    public static let blank = BootstrapRequest(.inspect, to: .zero)
 
     public mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
-        try coder.field(&step, "founding step")
+        try coder.field(&step, "bootstrap step")
         try coder.field(&node)
         guard step != .inspect else { return }
         var first = map ?? .blank
@@ -141,7 +141,7 @@ public struct FoundRequest: Request, Hashable {
 }
 
 /// The state of the node after the step. What it says is durable.
-public struct FoundReply: ClientMessage, Hashable {
+public struct BootstrapReply: ClientMessage, Hashable {
     public static let frameType = FrameType.foundReply
 
     public enum State: UInt8, Sendable, CaseIterable {
@@ -154,24 +154,24 @@ public struct FoundReply: ClientMessage, Hashable {
 
     public var node: NodeID
     public var state: State
-    /// The founding number of the node's map; 0 = it has none.
-    public var founding: UInt64
+    /// The bootstrap id of the node's map; 0 = it has none.
+    public var bootstrapID: UInt64
     /// The newest version that the node's program knows.
     public var highestVersion = ClusterVersion.highest
 
-    public init(node: NodeID, state: State, founding: UInt64) {
+    public init(node: NodeID, state: State, bootstrapID: UInt64) {
         self.node = node
         self.state = state
-        self.founding = founding
+        self.bootstrapID = bootstrapID
     }
 
-    public static let blank = FoundReply(node: .zero, state: .empty, founding: 0)
+    public static let blank = BootstrapReply(node: .zero, state: .empty, bootstrapID: 0)
 
     public mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
         try coder.field(&node)
-        try coder.field(&state, "founding state")
+        try coder.field(&state, "bootstrap state")
         try coder.field(&highestVersion)
-        try coder.field(&founding)
+        try coder.field(&bootstrapID)
     }
 }
 
@@ -188,7 +188,7 @@ public enum MapEdit: Hashable, Sendable {
     case deadAfter(seconds: UInt32)
     /// Gives nodes other addresses or ports, all at once, so that two may swap theirs. Sites and machines stay.
     case readdress([TopologyNode])
-    /// Raises the required version for good, if all nodes know it.
+    /// Raises the required version permanently, if all nodes know it.
     case upgrade(ClusterVersion)
 }
 

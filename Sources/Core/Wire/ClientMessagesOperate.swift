@@ -8,18 +8,18 @@ public enum Operation: Hashable, Sendable {
     /// follows the clock. Repeat the command until the reply is `done`.
     case confirmDate(shard: ShardID, today: BusinessDay)
     /// Ends a shard's wait after the disaster recovery of this epoch. Repeat the command until the reply is `done`.
-    case resumePayments(shard: ShardID, epoch: Epoch, ResumeReason)
+    case reopen(shard: ShardID, epoch: Epoch, ReopenReason)
 
     /// The group that the operation changes.
     public var shard: ShardID {
         switch self {
-        case .transferLeadership(let shard, _), .confirmDate(let shard, _), .resumePayments(let shard, _, _): shard
+        case .transferLeadership(let shard, _), .confirmDate(let shard, _), .reopen(let shard, _, _): shard
         }
     }
 }
 
 /// Why a recovered shard may take new payments again. The raw values are bits, and the log contains them.
-public enum ResumeReason: UInt8, Sendable {
+public enum ReopenReason: UInt8, Sendable {
     /// The ledger has all deposits and withdrawals of the central bank again.
     case transfersAreBack = 1
     /// An operator accepts the risk. The shard waits neither for a second voter, nor for the directory.
@@ -87,7 +87,7 @@ extension Operation: WireValue {
             writer.u8(8)
             writer.id(shard)
             writer.id(today)
-        case .resumePayments(let shard, let epoch, let reason):
+        case .reopen(let shard, let epoch, let reason):
             writer.u8(9)
             writer.id(shard)
             writer.id(epoch)
@@ -106,9 +106,9 @@ extension Operation: WireValue {
         case 9:
             let shard: ShardID = try reader.id()
             let epoch: Epoch = try reader.id()
-            var reason = ResumeReason.transfersAreBack
-            try reader.field(&reason, "reason to resume")
-            self = .resumePayments(shard: shard, epoch: epoch, reason)
+            var reason = ReopenReason.transfersAreBack
+            try reader.field(&reason, "reason to reopen")
+            self = .reopen(shard: shard, epoch: epoch, reason)
         default: throw .invalid(field: "operation", value: UInt64(tag))
         }
     }

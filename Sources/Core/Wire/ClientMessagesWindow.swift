@@ -284,6 +284,6 @@ public struct ReportReply: ClientMessage, Hashable {
         try coder.ids(&waitsFor, "missing shards", atMost: Limits.maximumShards)
         try coder.field(&hash)
         try coder.list(&rows, "settlement rows", atMost: Self.maximumRows)
-        try coder.field(&hasFork, "notice of a fork")
+        try coder.field(&hasFork, "flag of a fork")
     }
 }

@@ -31,6 +31,7 @@ public enum FrameType: UInt8, Sendable, CaseIterable {
     case reportReply = 36
     case fetch = 37
     case fetchReply = 38
+    /// The bootstrap of a cluster. The protocol was released with these two names.
     case found = 39
     case foundReply = 40
     case mapEdit = 41
@@ -51,7 +52,7 @@ public enum FrameType: UInt8, Sendable, CaseIterable {
     case raft = 64
     case creditBatch = 65
     case creditConfirmation = 66
-    case notice = 67
+    case nodeHeartbeat = 67
     case directoryPull = 68
     case directoryUpdate = 69
     case snapshotChunk = 71
@@ -68,8 +69,8 @@ public enum FrameType: UInt8, Sendable, CaseIterable {
     case admission = 82
     case nodeReport = 83
     case removal = 84
-    case recallRequest = 85
-    case recallReply = 86
+    case resyncRequest = 85
+    case resyncReply = 86
 }
 
 /// The first 16 bytes of every frame: length of the whole frame (32), type (8), cluster version (8), zero (16),

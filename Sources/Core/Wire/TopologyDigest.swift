@@ -8,18 +8,19 @@ public struct TopologyDigest: WireValue, Hashable {
     /// In the order of the bytes. The placements also give `replicas`, and the room for participants.
     public enum Key: String, CaseIterable, Sendable {
         case shards, placements, pins, slots, zoneOffsetMinutes, nextDayOpens, previousDayCloses, retainedDays
-        case founding
+        /// The raw value is the name in the protocol's reference.
+        case bootstrapID = "founding"
 
         /// The keys by which a client finds a payment's shard and day. Its file may differ in the others.
-        public static let routing = allCases.filter { ![.placements, .retainedDays, .founding].contains($0) }
+        public static let routing = allCases.filter { ![.placements, .retainedDays, .bootstrapID].contains($0) }
     }
 
     /// One for each key: its value, or the CRC-32C of a list.
     private var numbers: [UInt32]
 
-    public init(_ map: ClusterMap) { self.init(map.fixed, founding: map.founding) }
+    public init(_ map: ClusterMap) { self.init(map.fixed, bootstrapID: map.bootstrapID) }
 
-    public init(_ topology: ClusterTopology, founding: UInt64 = 0) {
+    public init(_ topology: ClusterTopology, bootstrapID: UInt64 = 0) {
         func checksum<Item>(_ list: [Item], _ write: (Item, inout WireWriter) -> Void) -> UInt32 {
             var writer = WireWriter()
             for item in list { write(item, &writer) }
@@ -39,7 +40,7 @@ public struct TopologyDigest: WireValue, Hashable {
             case .nextDayOpens: UInt32(topology.calendar.nextDayOpens)
             case .previousDayCloses: UInt32(topology.calendar.previousDayCloses)
             case .retainedDays: UInt32(topology.retainedDays)
-            case .founding: checksum([founding]) { $1.u64($0) }
+            case .bootstrapID: checksum([bootstrapID]) { $1.u64($0) }
             }
         }
     }

@@ -180,7 +180,7 @@ extension Workspace {
         throw Failure(
             .wouldLoseData,
             "no quorum for \(waiting.named) without node \(node). Nothing was removed. Bring the other nodes back "
-                + "first: see 'suanpan cluster status'. If their data is lost for good, see 'suanpan admin "
+                + "first: see 'suanpan cluster status'. If their data is permanently lost, see 'suanpan admin "
                 + "recover'")
     }
 }

@@ -8,13 +8,13 @@ import SuanpanWorkspace
 
 /// Starts a cluster, and waits for it.
 extension SupervisorClient {
-    /// Starts what does not run, and waits until the cluster can clear payments. A new cluster is founded, and
+    /// Starts what does not run, and waits until the cluster can clear payments. A new cluster is bootstrapped, and
     /// imports its generated participants with these net debit caps. Returns the time until every shard had a leader.
     @discardableResult
     package func up(caps: Population.Caps = .realistic, timeout: Duration = .seconds(30)) async throws -> Duration {
         let began = ContinuousClock.now
         try await startAll()
-        let isNew = try await workspace.admin.found(timeout: timeout) {
+        let isNew = try await workspace.admin.bootstrap(timeout: timeout) {
             let failed = try failedNodes().map { $0.failure("while starting", in: workspace) }
             if !failed.isEmpty { throw Failure.several(failed) }
         }

@@ -21,7 +21,7 @@ package struct SupervisorClient: Sendable {
     // MARK: - Processes
 
     /// Starts the nodes, banks and gateways that do not run, and does not wait for them.
-    /// - Parameter forRestore: whether all disks of a founded cluster may be empty.
+    /// - Parameter forRestore: whether all disks of a bootstrapped cluster may be empty.
     package func startAll(forRestore: Bool = false) async throws {
         if !forRestore, workspace.hasCluster { try workspace.requireData() }
         try await send(.startAll)

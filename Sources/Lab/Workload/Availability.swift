@@ -15,7 +15,8 @@ package struct Availability: Codable, Hashable, Sendable {
         /// The payment had no outcome at its deadline, whatever a later query has found.
         case unknown
         /// The payment was rejected as timed out or offline, in the name of a bank that no fault had touched.
-        case bankBlamed
+        /// The raw value is a key of stored results, and a label of the nodes' metrics.
+        case bankTimeout = "bankBlamed"
 
         /// `nil` = the payment was served.
         ///
@@ -23,19 +24,21 @@ package struct Availability: Codable, Hashable, Sendable {
         @inline(__always)
         package init?(_ result: RecordResult, isBankTouched: Bool) {
             switch result {
-            case .decided(let decision) where decision.outcome?.blamesBank == true && !isBankTouched: self = .bankBlamed
+            case .decided(let decision) where decision.outcome?.blamesBank == true && !isBankTouched:
+                self = .bankTimeout
             case .decided, .conflict: return nil
             case .refused: self = .refused
             case .unknown, .expired: self = .unknown
             }
         }
 
-        fileprivate var text: String {
+        /// The words after a number of payments.
+        func text(for count: UInt64) -> String {
             switch self {
             case .notSent: "not sent"
             case .refused: "refused"
             case .unknown: "without an outcome"
-            case .bankBlamed: "blamed on banks"
+            case .bankTimeout: count == 1 ? "bank time-out" : "bank time-outs"
             }
         }
     }
@@ -54,9 +57,10 @@ package struct Availability: Codable, Hashable, Sendable {
     /// `99.987%`, or `-` if nothing was offered.
     package var percent: String { share?.percentRoundedDown ?? "-" }
 
-    /// `3 refused, 11,267 blamed on banks`; `nil` = every payment was served.
+    /// `3 refused, 11,267 bank time-outs`; `nil` = every payment was served.
     package var causes: String? {
-        let parts = Cause.allCases.compactMap { cause in unserved[cause].map { "\($0.grouped) \(cause.text)" } }
+        let parts = Cause.allCases.compactMap { cause in unserved[cause].map { "\($0.grouped) \(cause.text(for: $0))" }
+        }
         return parts.isEmpty ? nil : parts.joined(separator: ", ")
     }
 

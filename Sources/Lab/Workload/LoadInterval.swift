@@ -12,7 +12,7 @@ package struct LoadInterval: Codable, Hashable, Sendable {
     package var sent: UInt64 = 0
     package var accepted: UInt64 = 0
     package var rejected: UInt64 = 0
-    /// The rejected payments that were not served: see `Availability.Cause.bankBlamed`.
+    /// The rejected payments that count as `Availability.Cause.bankTimeout`. The name is a key of stored results.
     package var blamed: UInt64 = 0
     package var refused: UInt64 = 0
     package var unknown: UInt64 = 0
@@ -83,8 +83,8 @@ package struct LoadInterval: Codable, Hashable, Sendable {
         // Banks reject some payments all the time.
         let manyRejected = rejected - blamed > accepted / 10 ? rejected - blamed : 0
         let counts = [
-            (manyRejected, "rejected"), (blamed, "blamed on banks"), (refused, "refused"), (unknown, "unknown"),
-            (notSent, "not sent"),
+            (manyRejected, "rejected"), (blamed, Availability.Cause.bankTimeout.text(for: blamed)),
+            (refused, "refused"), (unknown, "unknown"), (notSent, "not sent"),
         ]
         var parts = counts.filter { $0.0 > 0 }.map { "\($0.0) \($0.1)" }
         if !reason.isEmpty { parts.append(reason) }

@@ -82,10 +82,9 @@ package struct LoadResult: Codable, Hashable, Sendable {
     package init() {}
 
     package var decidedPerSecond: Double { Double(decidedInTime) / max(seconds, 1e-3) }
-    /// The same without the decisions that blame a bank. They are quick, and would make an overloaded cluster look
-    /// good.
+    /// The same without the bank time-outs. They are quick, and would make an overloaded cluster look good.
     package var servedPerSecond: Double {
-        Double(decidedInTime - min(decidedInTime, availability.unserved[.bankBlamed] ?? 0)) / max(seconds, 1e-3)
+        Double(decidedInTime - min(decidedInTime, availability.unserved[.bankTimeout] ?? 0)) / max(seconds, 1e-3)
     }
     package var rejectedCount: UInt64 { rejected.values.reduce(0, +) }
     package var refusedCount: UInt64 { refused.values.reduce(0, +) }

@@ -15,7 +15,7 @@ struct LoadStatistics {
         /// The counts from here to `conflicts` leave out the payments that were due during the warm-up.
         fileprivate var accepted: UInt64 = 0
         fileprivate var declined: UInt64 = 0
-        fileprivate var blamed: UInt64 = 0
+        fileprivate var bankTimeouts: UInt64 = 0
         fileprivate var refused: UInt64 = 0
         fileprivate var unknown: UInt64 = 0
         fileprivate var conflicts: UInt64 = 0
@@ -141,7 +141,7 @@ struct LoadStatistics {
             current.record(latency)
             outcomes[Int(decision.outcomeCode)] += 1
             if isAccepted { counts.accepted += 1 } else { counts.declined += 1 }
-            if cause != nil { counts.blamed += 1 }
+            if cause != nil { counts.bankTimeouts += 1 }
         case .conflict:
             guard isMeasured else { return }
             counts.conflicts += 1
@@ -183,7 +183,7 @@ struct LoadStatistics {
         interval.sent = counts.sent - before.sent
         interval.accepted = counts.allAccepted - before.allAccepted
         interval.rejected = counts.declined - before.declined
-        interval.blamed = counts.blamed - before.blamed
+        interval.blamed = counts.bankTimeouts - before.bankTimeouts
         interval.refused = counts.refused - before.refused
         interval.unknown = counts.unknown - before.unknown
         interval.late = counts.late - before.late

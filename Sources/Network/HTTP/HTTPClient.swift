@@ -64,7 +64,7 @@ package final class HTTPClient: Sendable {
 
     private func start(_ request: HTTPRequest, _ response: EventLoopPromise<HTTPResponse>, _ time: TimeAmount) throws {
         while let reader = state.value?.idle.popLast() {
-            if reader.channel.isActive { return exchange(request, response, on: reader) }
+            if reader.channel.isActive { return roundTrip(request, response, on: reader) }
         }
         if state.value == nil {
             state.value = State(tls: try credentials.map { (try TLSContext(role: .client, credentials: $0), .init()) })
@@ -77,7 +77,7 @@ package final class HTTPClient: Sendable {
         let address = try? SocketAddress(ipAddress: host, port: port)
         let connected = address.map { bootstrap.connect(to: $0) } ?? bootstrap.connect(host: host, port: port)
         connected.flatMapThrowing { [self] channel in
-            exchange(request, response, on: try channel.pipeline.syncOperations.handler(type: ResponseReader.self))
+            roundTrip(request, response, on: try channel.pipeline.syncOperations.handler(type: ResponseReader.self))
         }.cascadeFailure(to: response)
     }
 
@@ -95,8 +95,9 @@ package final class HTTPClient: Sendable {
             NIOHTTPClientResponseAggregator(maxContentLength: bodyBytes), reader)
     }
 
-    private func exchange(_ request: HTTPRequest, _ response: EventLoopPromise<HTTPResponse>, on reader: ResponseReader)
-    {
+    private func roundTrip(
+        _ request: HTTPRequest, _ response: EventLoopPromise<HTTPResponse>, on reader: ResponseReader
+    ) {
         var head = request.head
         head.headers.add(name: "Host", value: "\(host.contains(":") ? "[\(host)]" : host):\(port)")
         if head.method != .GET { head.headers.add(name: "Content-Length", value: "\(request.body.readableBytes)") }

@@ -5,7 +5,7 @@ import SuanpanTLS
 import SuanpanWire
 import SuanpanWorkspace
 
-/// Sends a `FoundRequest` to a node with the operator's certificate. The node need not be in the map, or have data.
+/// Sends a `BootstrapRequest` to a node with the operator's certificate. The node need not be in the map, or have data.
 ///
 /// A failure has the code `nodeUnreachable` if a later try may succeed, and `nodeRefused` otherwise.
 package struct NodeProbe: Sendable {
@@ -23,8 +23,8 @@ package struct NodeProbe: Sendable {
     }
 
     /// Says whether the node's disk is empty. Changes nothing.
-    package func inspect(_ node: TopologyNode) async throws(Failure) -> FoundReply {
-        try await send(FoundRequest(.inspect, to: node.id), to: node)
+    package func inspect(_ node: TopologyNode) async throws(Failure) -> BootstrapReply {
+        try await send(BootstrapRequest(.inspect, to: node.id), to: node)
     }
 
     package func send<R: Request>(

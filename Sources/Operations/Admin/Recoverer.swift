@@ -255,8 +255,8 @@ package struct Recoverer: Sendable {
                 + ": no node has a usable replica. Bring one of its disks back, or add --backup"
         case .noPlace(let shard, let nodes):
             reason = "no node has \([shard].named): start one of \(nodes.named) on an empty disk"
-        case .otherFounding(let node):
-            reason = "node \(node) belongs to another founding than the other nodes, or than the backup"
+        case .otherBootstrap(let node):
+            reason = "node \(node) is from another bootstrap than the other nodes, or than the backup"
         case .oldProgram(nil, let version): reason = "\(VersionError(version, of: "the cluster"))"
         case .oldProgram(let node?, let version):
             reason = "the data need cluster version \(version): restart node \(node) with a program that knows it"

@@ -206,7 +206,7 @@ package struct Settler: Sendable {
             let office = try admin.asOperator()
             defer { office.close() }
             return try await agent.received(office.windows(.cutOffDifference(window)))
-        case .resume(let request):
+        case .reopen(let request):
             let office = try admin.asOperator()
             defer { office.close() }
             return try await agent.received(office.send(request))

@@ -33,7 +33,7 @@ package struct ClusterState: Codable, Hashable, Sendable {
     }
 
     /// How far `cluster init` has come. It is kept here, because it must survive the loss of all data directories.
-    package enum Founding: String, Codable, Sendable {
+    package enum BootstrapStage: String, Codable, Sendable {
         /// No node has ever been allowed to vote.
         case pending
         /// All nodes have stored the first map, and some may vote. An empty disk is now a lost one.
@@ -68,8 +68,8 @@ package struct ClusterState: Codable, Hashable, Sendable {
     package var dropped: [NodeID] = []
     /// The last `admin add-node` that was interrupted.
     package var unwatched: Addition?
-    /// Only a workspace that has created its cluster may found it.
-    package var founding = Founding.done
+    /// `bootstrap`, under its key in the file. The Helm chart and the playbook read it too.
+    private var founding = BootstrapStage.done
     /// Whether the nodes accept commands that inject faults.
     package var allowFaults: Bool
     /// The number of participants that were generated for this cluster; 0 if they come from a file.
@@ -94,6 +94,12 @@ package struct ClusterState: Codable, Hashable, Sendable {
     package var programs: [String: String]?
     /// An older file lacks this key.
     private var gatewayPorts: [Gateway]?
+
+    /// Only a workspace that has created its cluster may bootstrap it.
+    package var bootstrap: BootstrapStage {
+        get { founding }
+        set { founding = newValue }
+    }
 
     /// The gateways of the supervisor. The first one has the number 1.
     package var gateways: [Gateway] {

@@ -71,7 +71,7 @@ extension Workspace {
         var state = ClusterState(
             cluster: topology.cluster.description, nodes: nodes, allowFaults: new.allowFaults,
             participants: new.population?.participants.count ?? 0)
-        state.founding = .pending
+        state.bootstrap = .pending
         state.hasBanks = new.banksAuthorise
         state.hasCardLink = new.hasCardLink
         state.isTemporary = new.isTemporary

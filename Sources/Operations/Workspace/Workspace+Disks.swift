@@ -7,10 +7,10 @@ import SuanpanWire
 
 /// Disks that are empty, useless, or given up. A node on an empty disk just starts, and its shards refill it.
 extension Workspace {
-    /// Why a node has no usable data, and what to do. `nil` = it has, or the cluster is not founded yet.
+    /// Why a node has no usable data, and what to do. `nil` = it has, or the cluster is not bootstrapped yet.
     package func diskProblem(of node: ClusterState.Node, isStopped: Bool = true) -> NodeStatus.NotVoting? {
         guard hasData(node.id) else {
-            guard (try? state())?.founding == .done else { return nil }
+            guard (try? state())?.bootstrap == .done else { return nil }
             let advice = isStopped ? "suanpan cluster restart \(node.id)" : "it joins when its shards have leaders"
             return NodeStatus.NotVoting("its disk is empty", do: advice)
         }
@@ -51,20 +51,20 @@ extension Workspace {
         try FileStore.removeAll(former)
     }
 
-    /// A restored cluster is founded, and has its participants.
-    package func noteRestored() throws { try update { ($0.founding, $0.isImported) = (.done, true) } }
+    /// A restored cluster is bootstrapped, and has its participants.
+    package func noteRestored() throws { try update { ($0.bootstrap, $0.isImported) = (.done, true) } }
 
-    /// Throws an error if the cluster was founded, and no node on this machine has any data left. A workspace of
+    /// Throws an error if the cluster was bootstrapped, and no node on this machine has any data left. A workspace of
     /// `cluster connect` never had any.
     package func requireData() throws(Failure) {
         let state = try state()
-        guard state.founding == .done, state.seeds == nil else { return }
+        guard state.bootstrap == .done, state.seeds == nil else { return }
         if !state.nodes.contains(where: { hasData($0.id) }) { throw allDisksLost }
     }
 
     package var allDisksLost: Failure {
         .configuration(
-            "the cluster in \(root) was founded before, and no node has its data any more. It is never founded again. "
+            "the cluster in \(root) has run before, and no node has its data any more. It is bootstrapped only once. "
                 + "Bring the data directories back, or restore a backup: 'suanpan admin restore DIR'. "
                 + "Without both, the payments are lost: 'suanpan cluster purge' makes room for a new cluster, "
                 + "which has another id")

@@ -108,9 +108,9 @@ extension Workspace {
         if let conflict = map.topology.machineConflict {
             throw .configuration("with \(topologyFile), \(conflict): undo that change")
         }
-        guard try state().founding == .done else {
+        guard try state().bootstrap == .done else {
             throw .configuration(
-                "the founding of the cluster was interrupted: start it once with its old addresses, or remove it with "
+                "the bootstrap of the cluster was interrupted: start it once with its old addresses, or remove it with "
                     + "'suanpan cluster purge'")
         }
         // The directory's log may hold a few maps that no file has yet.

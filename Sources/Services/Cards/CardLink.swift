@@ -53,7 +53,7 @@ package struct CardLink {
     /// What the issuer has said to open rows. The link declines all others.
     private var verdicts: [UInt64: Outcome] = [:]
     /// The open rows whose payments the ledger has lost.
-    private var recalled: Set<UInt64> = []
+    private var lostRows: Set<UInt64> = []
     /// `nil` without a connection.
     private var heardAt: MonotonicTime?
     private var nextNetworkMessage = MonotonicTime.zero
@@ -111,7 +111,7 @@ package struct CardLink {
             try book.put(row)
         } else if var row = try book.row(record.id) {
             // A lost payment has come again. Its card is charged already, so the link responds at once.
-            if outcome == .reserved, row.state == .open, recalled.contains(row.reference) {
+            if outcome == .reserved, row.state == .open, lostRows.contains(row.reference) {
                 row.due = now
                 try book.put(row)
             }
@@ -190,7 +190,7 @@ package struct CardLink {
         }
         deadlines[row.reference] = nil
         verdicts[row.reference] = nil
-        recalled.remove(row.reference)
+        lostRows.remove(row.reference)
         try book.put(row)
     }
 
@@ -207,7 +207,7 @@ package struct CardLink {
         if row.state == .booked { verdicts[row.reference] = .accepted }
         row.state = .open
         row.due = now
-        recalled.insert(row.reference)
+        lostRows.insert(row.reference)
         try book.put(row)
         outputs.append(.log(.lost, ["id": "\(row.record.id)"]))
     }

@@ -13,7 +13,7 @@ package struct EventCursor: Hashable, Sendable, CustomStringConvertible {
         /// refilled inbox.
         var ordinal: UInt64 = 0
         /// The epoch in which the shard had all this.
-        var epoch = EpochID.founding
+        var epoch = EpochID.initial
 
         /// - Parameter line: `nil` = before all events.
         mutating func move(to line: PaymentNotification?) {
@@ -44,7 +44,7 @@ package struct EventCursor: Hashable, Sendable, CustomStringConvertible {
             let halves = fields[3 * at + 2].split(separator: "-")
             return Mark(
                 position: number(fields[3 * at]), time: number(fields[3 * at + 1]), ordinal: number(halves.last),
-                epoch: halves.dropLast().first.flatMap { EpochID($0) } ?? .founding)
+                epoch: halves.dropLast().first.flatMap { EpochID($0) } ?? .initial)
         }
         guard description == text else { return nil }
     }
@@ -52,7 +52,7 @@ package struct EventCursor: Hashable, Sendable, CustomStringConvertible {
     package var description: String {
         func digits(_ number: UInt64) -> String { String(number, radix: 36) }
         let fields = marks.map { mark in
-            let epoch = mark.epoch == .founding ? "" : "\(mark.epoch)-"
+            let epoch = mark.epoch == .initial ? "" : "\(mark.epoch)-"
             return "\(digits(mark.position)).\(digits(mark.time)).\(epoch)\(digits(mark.ordinal))"
         }
         return "\(cluster).\(participant)." + fields.joined(separator: ".")

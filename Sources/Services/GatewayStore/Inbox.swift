@@ -26,7 +26,7 @@ package final class Inbox: Sendable {
         package init(
             for participants: Set<ParticipantID>, shard: ShardID, ordinals: Range<Ordinal>,
             lines: [PaymentNotification],
-            gapsThrough: BusinessDay?, epoch: EpochID = .founding
+            gapsThrough: BusinessDay?, epoch: EpochID = .initial
         ) {
             self.participants = participants
             self.shard = shard
@@ -99,7 +99,7 @@ package final class Inbox: Sendable {
             let newest = shards.map { $0.max() ?? .zero }
             return Coverage(
                 oldest: shards.map { $0.min() ?? .zero }, newest: newest,
-                epochs: shards.indices.map { at in all.map { $0[at].epoch }.min() ?? .founding },
+                epochs: shards.indices.map { at in all.map { $0[at].epoch }.min() ?? .initial },
                 behind: Set(zip(participants, all).filter { $1.map { Ordinal($0.next) } != newest }.map(\.0)),
                 hasGaps: all.joined().contains { $0.gap > 0 }, generation: shared.withLock { $0.generation })
         }

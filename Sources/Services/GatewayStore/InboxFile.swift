@@ -12,7 +12,7 @@ final class InboxFile {
         /// Events below this ordinal may be missing.
         var gap: UInt64 = 0
         /// The epoch of `next` and `gap`.
-        var epoch = EpochID.founding
+        var epoch = EpochID.initial
     }
 
     /// An event's ordinal is unknown, but lies in `since..<until`, the range of its batch.

@@ -195,7 +195,7 @@ package struct AuditReport: Codable, Hashable, Sendable {
     package var checkpointsCompared = 0
     /// With a backup: number of running replicas whose running hash was compared with the replay.
     package var replicasCompared = 0
-    /// Number of run files that were read, on all nodes.
+    /// Number of sorted runs that were read, on all nodes.
     package var runsChecked = 0
     /// Number of slots and refund rows from before the replay's start that no sorted run could confirm.
     package var takenAsGiven = 0

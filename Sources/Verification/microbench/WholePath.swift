@@ -44,7 +44,8 @@ final class WholePath {
         let topology = Self.topology(for: population)
         engines = topology.nodes.map { node in
             let configuration = EngineConfiguration(
-                replica: ReplicaID(node: node.id, incarnation: Incarnation(1)), map: ClusterMap(topology, founding: 1),
+                replica: ReplicaID(node: node.id, incarnation: Incarnation(1)),
+                map: ClusterMap(topology, bootstrapID: 1),
                 seed: UInt64(node.id.rawValue), secret: ClusterSecret(high: 3, low: 4))
             return Engine(configuration: configuration, now: MonotonicTime(0), wall: WallTime(Self.noon))
         }

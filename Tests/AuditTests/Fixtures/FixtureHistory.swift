@@ -32,7 +32,7 @@ struct FixtureHistory {
         cluster.changeDirectory()
         for _ in 0..<2 { cluster.round() }
         try cluster.beginEpoch(keeping: [0: kept[0], 1: kept[1]])
-        for marker in [Marker.resume(.transfersAreBack), .openDay(testDay.next), .closeDay(testDay)] {
+        for marker in [Marker.reopen(.transfersAreBack), .openDay(testDay.next), .closeDay(testDay)] {
             for shard in 1...cluster.shardCount { cluster.commit(shard) { _ = $0.add(marker) } }
             workForOneWindow(rounds: 2)
         }
@@ -43,7 +43,7 @@ struct FixtureHistory {
         cluster.settle()
         cluster.hint()
         let disk = cluster.nodes[0].disk
-        disk.put(.map, MapFile(ClusterMap(cluster.topology, founding: 1)).encoded)
+        disk.put(.map, MapFile(ClusterMap(cluster.topology, bootstrapID: 1)).encoded)
         return disk
     }
 

@@ -19,7 +19,7 @@ final class FixtureNode {
     /// - Parameter minutes: the time since the history has begun.
     init(_ topology: ClusterTopology, minutes: Int64) {
         cluster = EngineCluster(
-            topology, isFounded: false,
+            topology, isBootstrapped: false,
             configure: { configuration in
                 configuration.logOptions.segmentBytes = 256 << 10
                 configuration.ledgerOptions.runRecords = AuditedCluster.runRecords

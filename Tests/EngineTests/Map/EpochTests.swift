@@ -80,7 +80,7 @@ struct EpochTests {
         }
         let done = try plan(scenario.recover(lost: [Self.one, Self.two]))
         #expect(done.map.epoch == Epoch(1) && done.sources.map(\.node) == [Self.three, Self.three])
-        scenario.resumePayments()
+        scenario.reopenShards()
         let new = try scenario.pay(6...11)
         let (next, epoch) = try #require(cursor)
         let back = Listener(scenario, regulator, from: next, at: Self.three, epoch: epoch)
@@ -106,16 +106,16 @@ struct EpochTests {
         try lose(scenario)
         _ = try plan(scenario.recover(lost: [Self.one, Self.two], hasCentralBank: true))
         #expect(!pays(1) && Set(cluster.blockers) == [.transfersAwaited, .voterAwaited])
-        scenario.resumePayments(.transfersAreBack)
+        scenario.reopenShards(.transfersAreBack)
         #expect(!pays(2) && cluster.blockers == [.voterAwaited])
         try refill(scenario)
         #expect(pays(3))
 
         // Old disk images have all their voters. A late message of the first repair ends no wait.
         _ = try plan(scenario.recover(isForced: true, hasCentralBank: true))
-        scenario.operate(.resumePayments(shard: shard, epoch: Epoch(1), .transfersAreBack), shard: shard)
+        scenario.operate(.reopen(shard: shard, epoch: Epoch(1), .transfersAreBack), shard: shard)
         #expect(!pays(4) && cluster.blockers == [.transfersAwaited])
-        scenario.resumePayments(.transfersAreBack)
+        scenario.reopenShards(.transfersAreBack)
         cluster.kill(try #require(cluster.leader(of: shard)))
         #expect(pays(5))
     }
@@ -131,7 +131,7 @@ struct EpochTests {
         scenario.cluster.expect(machine.fatal?.text.contains("recovered without this disk") == true)
         #expect(machine.disk.map?.epoch ?? .zero == .zero)
         #expect(try scenario.log(of: machine).allSatisfy { $0.raft.hardState.term.epoch == .zero })
-        scenario.resumePayments()
+        scenario.reopenShards()
         #expect(try scenario.pay(1...1)[0].1.status == .decided)
     }
 
@@ -181,7 +181,7 @@ struct EpochTests {
 
     @Test("copies the runs of a replica that it leaves out, before that one is removed")
     func lastCopy() throws {
-        let runs = try RunScenario()
+        let runs = try SortedRunScenario()
         let (scenario, cluster) = (runs.scenario, runs.cluster)
         let old = try runs.payLongAgo()
         try scenario.addNodes()
@@ -194,8 +194,8 @@ struct EpochTests {
         for run in chosen.disk.runs { chosen.disk.delete(.run(run)) }
         for node in [Self.one, Self.two] { cluster.start(node) }
         #expect(try plan(scenario.recover(lost: lost)).sources.allSatisfy { $0.node == Self.two })
-        try cluster.require(chosen.engine?.missingRunRecords(of: RunScenario.shard) == 0, within: 10_000)
-        scenario.resumePayments()
+        try cluster.require(chosen.engine?.missingRunRecords(of: SortedRunScenario.shard) == 0, within: 10_000)
+        scenario.reopenShards()
         try runs.expectKnown(old)
     }
 
@@ -265,7 +265,7 @@ struct EpochTests {
             #expect(done.map.epoch == Epoch(epoch) && done.sources.isEmpty && done.lostDisks.isEmpty)
             scenario.cluster.expect(scenario.postedCredits(of: scenario.participants[creditor]) == Int128(epoch) * 100)
         }
-        #expect(scenario.cluster.machines.allSatisfy { !$0.has(.creditsHalted) && !$0.has(.directoryRecalled) })
+        #expect(scenario.cluster.machines.allSatisfy { !$0.has(.creditsHalted) && !$0.has(.directoryResynced) })
         try scenario.awaitRest()
     }
 
@@ -318,7 +318,7 @@ struct EpochTests {
         for node in lost { cluster.wipe(node) }
         cluster.start(deposed)
         #expect(try plan(scenario.recover(lost: lost)).sources.map(\.node) == [deposed])
-        scenario.resumePayments()
+        scenario.reopenShards()
     }
 
     @Test("tells a subscriber of payments whose ordinals a deposed leader has used too")
@@ -336,7 +336,7 @@ struct EpochTests {
         scenario.cluster.expect(back.losses.count == 1 && back.lines.map(\.payment).suffix(5) == unseen[...])
     }
 
-    @Test("recalls a change whose version a deposed leader of the directory has used too")
+    @Test("gets back a change whose version a deposed leader of the directory has used too")
     func deposedDirectory() throws {
         let scenario = try Scenario(nodes: 6, shards: 1)
         try recoverFromDeposedLeader(of: .directory, in: scenario) {
@@ -364,7 +364,7 @@ struct EpochTests {
         cluster.jump(days: 1)
         cluster.start(nodes[0])
         _ = try plan(scenario.recover(lost: Array(nodes.dropFirst())))
-        scenario.resumePayments()
+        scenario.reopenShards()
         cluster.expect(cluster.daysAre { $0 == today...today.next })
     }
 

@@ -12,7 +12,7 @@ struct MoveTests {
 
     @Test("serve payments all the time, and old ids keep their answers", arguments: [1, 3])
     func underPayments(nodes: Int) throws {
-        let scenario = try Scenario(nodes: nodes, shards: 2, configure: RunScenario.small)
+        let scenario = try Scenario(nodes: nodes, shards: 2, configure: SortedRunScenario.small)
         let cluster = scenario.cluster
         var decided = try scenario.pay(1...40)
         try scenario.addNodes()
@@ -83,7 +83,7 @@ struct MoveTests {
 
     @Test("arrive although nodes lose power meanwhile", arguments: UInt64(1)...3)
     func crashes(seed: UInt64) throws {
-        let scenario = try Scenario(shards: 1, seed: seed, configure: RunScenario.small)
+        let scenario = try Scenario(shards: 1, seed: seed, configure: SortedRunScenario.small)
         var random = SeededRandom(seed: seed)
         var decided = try scenario.pay(1...30)
         try scenario.addNodes(2)
@@ -99,7 +99,7 @@ struct MoveTests {
 
     @Test("leave a dead node, which returns as an empty spare")
     func deadNode() throws {
-        let scenario = try Scenario(shards: 1, configure: RunScenario.small)
+        let scenario = try Scenario(shards: 1, configure: SortedRunScenario.small)
         let (cluster, dead) = (scenario.cluster, scenario.machine(1))
         let decided = try scenario.pay(1...40)
         try scenario.addNodes()

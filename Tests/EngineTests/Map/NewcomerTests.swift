@@ -9,25 +9,25 @@ import Testing
 @Suite("A node on an empty disk")
 struct NewcomerTests {
     /// Makes so many steps of `cluster init`.
-    private func found(_ cluster: EngineCluster, number: UInt64, steps: Int = 20) throws -> Founding.Step {
-        var founding = Founding(cluster.topology, number: number)
+    private func bootstrap(_ cluster: EngineCluster, number: UInt64, steps: Int = 20) throws -> ClusterBootstrap.Step {
+        var process = ClusterBootstrap(cluster.topology, number: number)
         for _ in 0..<steps {
-            guard case .send(let request) = founding.step else { break }
+            guard case .send(let request) = process.step else { break }
             let client = TestClient([.operator("test")])
             cluster.connect(client, to: request.node)
             var writer = WireWriter()
             request.encode(request: 1, into: &writer)
             cluster.send(writer.bytes, from: client)
             cluster.settle()
-            founding.heard(try #require(client.reply(to: 1), "\(client.refusals)"))
+            process.heard(try #require(client.reply(to: 1), "\(client.refusals)"))
         }
-        return founding.step
+        return process.step
     }
 
-    @Test("founds nothing by itself, and cluster init goes on after a power cut", arguments: [0, 4, 6, 7])
-    func founding(steps: Int) throws {
-        let cluster = EngineCluster(.sample(shards: 1), isFounded: false)
-        #expect(try found(cluster, number: 5, steps: steps) != .done)
+    @Test("bootstraps nothing by itself, and cluster init goes on after a power cut", arguments: [0, 4, 6, 7])
+    func interruptedInit(steps: Int) throws {
+        let cluster = EngineCluster(.sample(shards: 1), isBootstrapped: false)
+        #expect(try bootstrap(cluster, number: 5, steps: steps) != .done)
         for machine in cluster.machines {
             cluster.kill(machine.node, power: true)
             cluster.start(machine.node)
@@ -35,12 +35,12 @@ struct NewcomerTests {
         cluster.run(milliseconds: 1_000)
         // A node that has started proves to its peers that all were prepared.
         #expect(cluster.running.count == (steps == 7 ? 3 : 0))
-        if steps < 7 { #expect(try found(cluster, number: 6) == .done) }
+        if steps < 7 { #expect(try bootstrap(cluster, number: 6) == .done) }
         let scenario = try Scenario(cluster)
         #expect(try scenario.pay(1...1)[0].1.outcome == .accepted)
-        #expect(cluster.machines.allSatisfy { $0.disk.map?.founding == (steps == 0 ? 6 : 5) })
+        #expect(cluster.machines.allSatisfy { $0.disk.map?.bootstrapID == (steps == 0 ? 6 : 5) })
         for node in UInt32(1)...2 { scenario.restart(scenario.machine(node), wiped: true) }
-        #expect("\(try found(cluster, number: 7))".contains("the cluster exists"))
+        #expect("\(try bootstrap(cluster, number: 7))".contains("the cluster exists"))
         #expect(scenario.machine(1).disk.names.isEmpty)
     }
 
@@ -85,7 +85,7 @@ struct NewcomerTests {
         if diskReturns {
             cluster.kill(empty.node)
             empty.disk = disk
-            // The founders of a test cluster get no file with the first map.
+            // The first nodes of a test cluster get no file with the first map.
             disk.put(.map, MapFile(cluster.firstMap).encoded)
         }
         cluster.start(diskReturns ? empty.node : nodes[1])
@@ -94,7 +94,7 @@ struct NewcomerTests {
         scenario.expectKnown(decided)
     }
 
-    @Test("has replaced the old disk for good")
+    @Test("has replaced the old disk permanently")
     func oldDisk() throws {
         let scenario = try Scenario(shards: 1)
         let (cluster, machine, disk) = (scenario.cluster, scenario.machine(3), scenario.machine(3).disk)

@@ -12,7 +12,7 @@ struct RemovalTests {
 
     @Test("frees its state, and keeps term and vote, also over a restart")
     func promises() throws {
-        let runs = try RunScenario()
+        let runs = try SortedRunScenario()
         let (scenario, cluster, old) = (runs.scenario, runs.cluster, runs.scenario.machine(3))
         _ = try runs.payLongAgo()
         try scenario.addNodes(3)
@@ -39,7 +39,7 @@ struct RemovalTests {
 
     @Test("deletes at its next start what a crash has left")
     func crash() throws {
-        let runs = try RunScenario()
+        let runs = try SortedRunScenario()
         let (scenario, old) = (runs.scenario, runs.scenario.machine(1))
         _ = try runs.payLongAgo()
         try scenario.addNodes()
@@ -57,7 +57,7 @@ struct RemovalTests {
     @Test("goes on when it is added again", arguments: [false, true], [false, true])
     func returns(expires: Bool, restarts: Bool) throws {
         let scenario = try Scenario(shards: 1) {
-            RunScenario.small(&$0)
+            SortedRunScenario.small(&$0)
             if expires { SnapshotTests.small(&$0) }
         }
         let old = scenario.machine(1)

@@ -13,10 +13,10 @@ struct OneBadDiskTests {
 
     @Test(arguments: Kind.allCases, Harm.allCases)
     func nothingIsLost(kind: Kind, harm: Harm) throws {
-        let runs = try RunScenario { $0.logOptions.segmentBytes = 256 << 10 }
+        let runs = try SortedRunScenario { $0.logOptions.segmentBytes = 256 << 10 }
         let (cluster, nodes) = (runs.cluster, (1...3).map { NodeID($0) })
         let disk = cluster.machine(nodes[1]).disk
-        // The founders of a test cluster get no file with the first map.
+        // The first nodes of a test cluster get no file with the first map.
         disk.put(.map, MapFile(try #require(cluster.machine(nodes[1]).engine).map).encoded)
         cluster.kill(nodes[2])
         try cluster.require(cluster.allGroupsAreLed)
@@ -40,7 +40,7 @@ struct OneBadDiskTests {
         for node in nodes.suffix(2) { cluster.start(node) }
         cluster.run(milliseconds: 4_000)
         let mayHaveLostItsEnd = kind == .activeSegment && harm != .oneBit
-        if mayHaveLostItsEnd { #expect(cluster.leader(of: RunScenario.shard) == nil) }
+        if mayHaveLostItsEnd { #expect(cluster.leader(of: SortedRunScenario.shard) == nil) }
         if [.spare, .checkpoint, .run, .identity, .map].contains(kind) { #expect(cluster.allGroupsAreLed) }
         cluster.start(nodes[0])
         try cluster.require(cluster.allGroupsAreLed && cluster.isLevel, within: 30_000)
@@ -51,7 +51,7 @@ struct OneBadDiskTests {
 
     @Test("a leader that cannot read an entry which a checkpoint covers goes on leading", arguments: [1, 3])
     func oldDamage(nodes: Int) throws {
-        let runs = try RunScenario(nodes: nodes)
+        let runs = try SortedRunScenario(nodes: nodes)
         let (payment, decision) = try runs.scenario.pay(1...100)[0]
         let leader = try runs.leader
         let engine = try #require(leader.engine)
@@ -65,7 +65,7 @@ struct OneBadDiskTests {
 
     @Test("the directory's leader goes on leading with a damaged entry that a checkpoint covers", arguments: [1, 3])
     func oldDamageOfTheDirectory(nodes: Int) throws {
-        let runs = try RunScenario(nodes: nodes)
+        let runs = try SortedRunScenario(nodes: nodes)
         let cluster = runs.cluster
         for number: UInt64 in 1...200 {
             let shop = Merchant(

@@ -288,7 +288,7 @@ private final class DamagedEnd {
         hole = LogIndex(try #require(damage.details.first { $0.key == "from" }.flatMap { UInt64($0.value) }))
         front = try #require(engine.term(of: shard, at: hole.previous))
         peer = TestPeer(others[0], of: machine, cluster)
-        peer.sendNotice()
+        peer.sendHeartbeat()
     }
 
     /// What the replica last requested from the peer.
@@ -327,21 +327,21 @@ final class TestPeer {
                 digest: TopologyDigest(cluster.firstMap)))
     }
 
-    /// Sends a `NodeNotice` with an empty replica of shard 1. Before that, the node takes no entries from this peer.
-    func sendNotice() {
-        var notice = WireWriter()
-        func zeros(_ count: Int) { notice.bytes += repeatElement(0, count: count) }
-        notice.u8(0)
+    /// Sends a `NodeHeartbeat` with an empty replica of shard 1. Before that, the node takes no entries from this peer.
+    func sendHeartbeat() {
+        var heartbeat = WireWriter()
+        func zeros(_ count: Int) { heartbeat.bytes += repeatElement(0, count: count) }
+        heartbeat.u8(0)
         zeros(8)
         // The open window; then the settled one, two times, empty lists, and two blank marks of disks.
-        notice.u32(1)
+        heartbeat.u32(1)
         zeros(4 + 16 + 12 + 40)
-        // One claim, which is blank apart from its shard; no disputes and no forks.
-        notice.u16(1)
+        // One summary, which is blank apart from its shard; no disputes and no forks.
+        heartbeat.u16(1)
         zeros(48)
-        notice.id(ShardID(1))
+        heartbeat.id(ShardID(1))
         zeros(32 + 4)
-        send(.notice, notice.bytes)
+        send(.nodeHeartbeat, heartbeat.bytes)
     }
 
     func send(_ type: FrameType, _ body: [UInt8]) {

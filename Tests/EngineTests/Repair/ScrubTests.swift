@@ -12,7 +12,7 @@ struct ScrubTests {
 
     @Test("one bit that nobody reads is found, and is gone in the next pass", arguments: Place.allCases, [1, 3])
     func oneBit(place: Place, nodes: Int) throws {
-        let runs = try RunScenario(nodes: nodes) { $0.logOptions.segmentBytes = 256 << 10 }
+        let runs = try SortedRunScenario(nodes: nodes) { $0.logOptions.segmentBytes = 256 << 10 }
         let paid = try runs.scenario.pay(1...100)
         let (cluster, machine) = (runs.cluster, try runs.leader)
         let (disk, engine) = (machine.disk, try #require(machine.engine))
@@ -29,7 +29,7 @@ struct ScrubTests {
         case .table: disk.flip(.segment(1), at: -100)
         case .checkpointHeader: disk.flip(checkpoint, at: 40)
         case .checkpointState: disk.flip(checkpoint, at: 4_200)
-        case .run: disk.flip(.run(try #require(engine.soundRuns(of: RunScenario.shard).first)), at: 100)
+        case .run: disk.flip(.run(try #require(engine.soundRuns(of: SortedRunScenario.shard).first)), at: 100)
         }
         #expect(try scrub() == 1)
         cluster.run(milliseconds: 6_000)
@@ -41,7 +41,7 @@ struct ScrubTests {
     }
 
     @Test func passesArePacedAndWriteALostMapAgain() throws {
-        let runs = try RunScenario { $0.scrubPeriod = .seconds(5) }
+        let runs = try SortedRunScenario { $0.scrubPeriod = .seconds(5) }
         _ = try runs.scenario.pay(1...100)
         let machine = try runs.leader
         machine.disk.delete(.map)

@@ -87,7 +87,7 @@ struct LostStateTests {
         cluster.expect(cluster.leader(of: ShardID(1)) == victim)
         for (payment, decision) in kept.suffix(5) { #expect(scenario.decide(payment)?.index == decision.index) }
 
-        // The new start says it for good.
+        // The new start makes it permanent.
         cluster.kill(victim)
         cluster.machine(victim).log = []
         cluster.start(victim)
@@ -153,7 +153,7 @@ struct LostStateTests {
         if later > 0 {
             // A peer gives the first one and is gone.
             let peer = TestPeer(other, of: machine, cluster)
-            peer.sendNotice()
+            peer.sendHeartbeat()
             peer.send(.repairReply, entry)
             #expect(machine.engine?.metrics.repairedEntries == 1 && machine.engine?.repairs.isEmpty == false)
             peer.leave()

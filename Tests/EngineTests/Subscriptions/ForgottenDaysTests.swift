@@ -62,7 +62,7 @@ struct ForgottenDaysTests {
     }
 
     @Test("learns at every replica that it has missed some, and hears what comes next", arguments: [true, false])
-    func resumesAfterGap(isPaidBefore: Bool) throws {
+    func continuesAfterGap(isPaidBefore: Bool) throws {
         try forgetFirstPayment()
         let before = try isPaidBefore ? [pay(2)] : []
         try cluster.require(cluster.isLevel)

@@ -114,7 +114,7 @@ struct SelfCheckTests {
         #expect(miss { _ in } == nil)
         #expect(miss { $0.served = 7_000 } != nil, "a trial under three seconds has no slope of its backlog")
         let misses = [
-            miss { $0.latencies[.p99] = 501 }, miss { $0.availability.unserved[.bankBlamed] = 1 },
+            miss { $0.latencies[.p99] = 501 }, miss { $0.availability.unserved[.bankTimeout] = 1 },
             miss { $0.backlogGrowth = 200 }, miss { $0.unintended = 0.1 }, miss { $0.availability = .init() },
         ]
         #expect(Set(misses.compactMap { $0 }).count == 5)

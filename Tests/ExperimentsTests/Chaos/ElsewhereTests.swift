@@ -41,7 +41,7 @@ struct ElsewhereTests {
             ],
             "'pause' needs control": ["leader-paused"], "add --without 2,3,4": ["leader-faults"],
             "'restart' needs control": ["rolling-restart-under-load"], "settlement agent": ["central-bank-outage"],
-            "would change it for good": ["city-moves", "decommission-while-a-node-dies", "growth-at-peak"],
+            "would change it permanently": ["city-moves", "decommission-while-a-node-dies", "growth-at-peak"],
             "'gateways' would add": ["gateways-killed"], "traps for a program": ["integration"],
             "5 nodes with 5 replicas, not 3 with 3": ["ring-partition"],
         ]

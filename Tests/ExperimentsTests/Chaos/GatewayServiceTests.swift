@@ -73,7 +73,7 @@ struct GatewayServiceTests {
     }
 
     @Test func quickRejectionsThatBlameABankAreNoService() throws {
-        let run = try run([], stopped: 30..<40, cause: .bankBlamed)
+        let run = try run([], stopped: 30..<40, cause: .bankTimeout)
         #expect(run.availability.share == 0.75 && run.outages.map(\.begin) == [30] && !run.outages[0].isOver)
     }
 

@@ -80,9 +80,9 @@ struct ServiceVerdictTests {
 
     @Test func aStalledDiskBlamesHealthyBanks() {
         #expect(
-            failures { $0.measure(served: 41_883, [.bankBlamed: 11_267], p99: 3) }
-                == ["availability 78.801% (11,267 blamed on banks); the limit is 99%"])
-        #expect(failures { $0.measure(served: 9_900, [.bankBlamed: 100], p99: 5) } == [])
+            failures { $0.measure(served: 41_883, [.bankTimeout: 11_267], p99: 3) }
+                == ["availability 78.801% (11,267 bank time-outs); the limit is 99%"])
+        #expect(failures { $0.measure(served: 9_900, [.bankTimeout: 100], p99: 5) } == [])
     }
 
     @Test func aCityReturnsAtThePeak() {
@@ -101,8 +101,8 @@ struct ServiceVerdictTests {
         }
         #expect(collapse { $0.measure(served: 9_000, [.refused: 1_000], p99: 1) } == [])
         #expect(
-            collapse { $0.measure(served: 9_000, [.bankBlamed: 1], p99: 1) }
-                == ["collapse: payments failed: 1 blamed on banks"])
+            collapse { $0.measure(served: 9_000, [.bankTimeout: 1], p99: 1) }
+                == ["collapse: payments failed: 1 bank time-out"])
         #expect(collapse { for tenth in 60..<70 { $0.tenths[tenth].accepted = 0 } } == [])
         #expect(collapse { for tenth in 60..<80 { $0.tenths[tenth].accepted = 0 } }.joined().hasSuffix("is 10,000"))
         #expect(

@@ -62,7 +62,7 @@ struct CreditEpochTests {
         let (saved, index) = (shards[0].ledger.encodeCheckpoint(), shards[0].index)
         shards[0].decide(payment(debtor, creditor, 200, sequence: 2))
         for shard in shards { shard.setWindows(open: 2) }
-        for _ in 0..<4 { shards.exchangeCredits() }
+        for _ in 0..<4 { shards.deliverCredits() }
         let destination = shards[1]
         #expect(destination.ledger.closedThrough == WindowID(1))
         let before = destination.money(creditor)
@@ -81,7 +81,7 @@ struct CreditEpochTests {
         #expect(correction.added == 0 && correction.taken == 900)
         destination.entry()
         #expect(destination.ledger.corrections.isEmpty)
-        for _ in 0..<4 { shards.exchangeCredits() }
+        for _ in 0..<4 { shards.deliverCredits() }
         #expect(destination.money(creditor) == [before[0] - 200, 0])
         let rows = destination.ledger.position(of: ParticipantID(creditor)).rows
         #expect(
@@ -148,7 +148,7 @@ struct CreditEpochTests {
         let restored = try source.ledger.restored(from: content)
         #expect(restored.encodeState() == content.state)
 
-        for _ in 0..<4 { world.shards.exchangeCredits() }
+        for _ in 0..<4 { world.shards.deliverCredits() }
         let rows = destination.ledger.position(of: ParticipantID(creditor)).rows
         #expect(rows.map(\.window) == [WindowID(1), WindowID(2)])
         #expect(rows.map(\.postedCredits) == [1, 20] && rows.allSatisfy { $0.postedDebits == 0 })
@@ -166,7 +166,7 @@ struct CreditEpochTests {
         #expect(destination.ledger.closedThrough == WindowID(2) && destination.ledger.awaitedShards == [ShardID(1)])
         source.decide(payment(debtor, creditor, 10, sequence: 1))
         source.setWindows(open: 4)
-        for _ in 0..<3 { world.shards.exchangeCredits() }
+        for _ in 0..<3 { world.shards.deliverCredits() }
         #expect(destination.ledger.report(of: WindowID(3))?.rows.map(\.credits) == [10])
     }
 
@@ -190,14 +190,14 @@ struct CreditEpochTests {
                 builder.append(payment(debtor, creditor, 2, sequence: UInt64(n)))
             }
         }
-        for _ in 0..<6 { shards.exchangeCredits() }
+        for _ in 0..<6 { shards.deliverCredits() }
         // The destination has forgotten all of it.
         shards[1] = driver(2)
         for shard in shards { shard.begin(1, flush: true) }
         let totals = shards[0].ledger.unconfirmedBatches(to: ShardID(2))
         #expect(totals.allSatisfy(\.isTotals) && totals.flatMap(\.lines).map(\.participant.rawValue) == creditors)
         #expect(totals.count == (creditors.count + CreditBatch.maximumLines - 1) / CreditBatch.maximumLines)
-        for _ in 0..<6 { shards.exchangeCredits() }
+        for _ in 0..<6 { shards.deliverCredits() }
         let destination = shards[1].ledger
         #expect(creditors.allSatisfy { destination.position(of: ParticipantID($0)).rows[0].postedCredits == 2 })
     }

@@ -59,7 +59,7 @@ struct TwoShards {
     }
 
     /// Leaders send; the network keeps, repeats and drops.
-    mutating func exchange() {
+    mutating func passMessages() {
         for (shard, driver) in shards.enumerated() {
             let other = ShardID(UInt16(2 - shard))
             for batch in driver.ledger.unconfirmedBatches(to: other) where random.chance(50) { batches.append(batch) }
@@ -91,16 +91,16 @@ struct TwoShards {
 struct CreditStreamTests {
     @Test(
         "whatever the network does, each batch is applied once and nothing is lost", arguments: [UInt64(1), 2, 3, 4, 5])
-    func exchange(seed: UInt64) {
+    func delivery(seed: UInt64) {
         var world = TwoShards(seed: seed)
         for _ in 0..<500 {
             world.pay(Int(world.random.below(2)))
-            world.exchange()
+            world.passMessages()
             #expect(world.imbalance() == 0)
         }
         #expect(world.shards.allSatisfy { $0.ledger.ignored.batches > 0 })
         // The network heals: everything arrives.
-        for _ in 0..<40 { world.shards.exchangeCredits() }
+        for _ in 0..<40 { world.shards.deliverCredits() }
         for driver in world.shards {
             #expect(!driver.ledger.hasOpenCredits && !driver.ledger.hasClosableCredits)
             #expect(driver.ledger.haltedStreams.isEmpty)
@@ -414,11 +414,11 @@ struct CreditStreamTests {
 
         // As a total it fits into one line.
         let shards = [driver, world.shards[1]]
-        for _ in 0..<4 { shards.exchangeCredits() }
+        for _ in 0..<4 { shards.deliverCredits() }
         let money = world.shards[1].money(world.people[1][0])
         for shard in shards { shard.begin(1, flush: true) }
         #expect(driver.ledger.unconfirmedBatches(to: ShardID(2))[0].lineCount == 1)
-        for _ in 0..<4 { shards.exchangeCredits() }
+        for _ in 0..<4 { shards.deliverCredits() }
         #expect(
             world.shards[1].money(world.people[1][0]) == money
                 && driver.ledger.confirmed(by: ShardID(2)).number.count > 0)

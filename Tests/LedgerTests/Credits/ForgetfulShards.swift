@@ -58,7 +58,7 @@ struct ForgetfulShards {
         if random.chance(3), openWindow < 55 { openWindow += 1 }
         if random.chance(5) { shards[place].term = shards[place].term.next }
         pay(place)
-        exchange()
+        passMessages()
         if random.chance(5) { saved[place] = state(of: place) }
     }
 
@@ -87,7 +87,7 @@ struct ForgetfulShards {
     }
 
     /// Leaders send what is not confirmed. The network keeps, repeats and drops it.
-    private mutating func exchange() {
+    private mutating func passMessages() {
         for driver in shards {
             for other in shards where other !== driver {
                 let shard = other.ledger.shard
@@ -128,7 +128,7 @@ struct ForgetfulShards {
     func settleDown() {
         for _ in 0..<40 {
             for driver in shards { driver.setWindows(open: openWindow) }
-            shards.exchangeCredits()
+            shards.deliverCredits()
         }
         for driver in shards {
             #expect(driver.ledger.haltedStreams.isEmpty)

@@ -80,7 +80,7 @@ struct DirectoryLedgerTests {
     @Test("keeps the map with the highest number, also in its state, and gives it no version")
     func map() throws {
         let driver = DirectoryDriver()
-        var map = ClusterMap(.sample(), founding: 9)
+        var map = ClusterMap(.sample(), bootstrapID: 9)
         let steps: [(UInt64, MapEditReply.Result)] = [(1, .conflict), (2, .done), (5, .done), (5, .conflict)]
         for (number, result) in steps {
             (map.number, map.edits) = (number, map.edits + 1)

@@ -52,7 +52,7 @@ struct SettlementNetwork {
         case 9, 10: entry(on: random.pick(shards))
         default: pay()
         }
-        exchange()
+        passMessages()
     }
 
     // MARK: Participants
@@ -117,7 +117,7 @@ struct SettlementNetwork {
     }
 
     /// Leaders send what is not confirmed. The network loses, repeats and delays it.
-    private mutating func exchange() {
+    private mutating func passMessages() {
         for driver in shards {
             for other in shards where other !== driver {
                 let shard = other.ledger.shard
@@ -160,7 +160,7 @@ struct SettlementNetwork {
     mutating func finish() {
         for _ in 0..<100 {
             for driver in shards { driver.sequence.windows = directory }
-            shards.exchangeCredits()
+            shards.deliverCredits()
             while settle() {}
         }
         #expect(directory.settled.next == directory.open)

@@ -17,14 +17,14 @@ struct WindowTests {
         let money = [here.money(debtor), here.money(neighbour)]
 
         here.setWindows(open: 2)
-        for _ in 0..<3 { world.shards.exchangeCredits() }
+        for _ in 0..<3 { world.shards.deliverCredits() }
         #expect(here.ledger.windowState.open == WindowID(2) && here.ledger.closedThrough == .zero)
         #expect(here.ledger.awaitedShards == [ShardID(2)] && here.ledger.report(of: WindowID(1)) == nil)
         // The other shard has all credits. It lacks only the cut-off.
         #expect(there.ledger.closedThrough == .zero && there.ledger.awaitedShards.isEmpty)
 
         there.setWindows(open: 2)
-        for _ in 0..<3 { world.shards.exchangeCredits() }
+        for _ in 0..<3 { world.shards.deliverCredits() }
         #expect([here, there].allSatisfy { $0.ledger.closedThrough == WindowID(1) && $0.ledger.awaitedShards.isEmpty })
         let rows = try [here, there].map { try #require($0.ledger.report(of: WindowID(1))).rows }
         let wanted = [
@@ -65,7 +65,7 @@ struct WindowTests {
         driver.entry()
         #expect(driver.ledger.closedThrough == .zero && driver.ledger.settledThrough == .zero)
         world.shards[1].setWindows(open: 5, settled: 4)
-        for _ in 0..<3 { world.shards.exchangeCredits() }
+        for _ in 0..<3 { world.shards.deliverCredits() }
         #expect(driver.ledger.closedThrough == WindowID(4) && driver.ledger.settledThrough == WindowID(4))
     }
 

@@ -178,7 +178,7 @@ import Testing
         #expect(harness.log.known(of: one).guessed.isEmpty)
     }
 
-    @Test func aRepairFillsTheHoleForGood() throws {
+    @Test func aRepairFillsTheHolePermanently() throws {
         let harness = try tenBatches()
         let record = try #require(harness.disk.anatomy().entry(one, 4))
         harness.disk.flip(.segment(1), at: record.payloadOffset)

@@ -79,7 +79,7 @@ struct ClientViolationTests {
     func refusedAndDecided() throws {
         let (history, payment, _) = try paid()
         history.checker.refused(payment)
-        history.expect("RefusedForGood", "the log decides accepted")
+        history.expect("RefusalIsFinal", "the log decides accepted")
 
         let early = try ForgedHistory()
         let next = early.payments.payment(100, from: 1, to: 2)
@@ -89,7 +89,7 @@ struct ClientViolationTests {
         early.payments.isSilent = true
         _ = try #require(early.payments.decide(next))
         early.checker.finished()
-        early.expect("RefusedForGood", "the log decides accepted")
+        early.expect("RefusalIsFinal", "the log decides accepted")
     }
 
     @Test("a refused id that was sent again is nobody's lie")

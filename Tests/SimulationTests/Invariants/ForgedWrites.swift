@@ -137,7 +137,7 @@ final class TamperedEngine: EngineView {
         forgetsIDs ? nil : real.indexHit(of: id, in: shard, files: files)
     }
 
-    func soundRuns(of shard: ShardID) -> [RunName] { real.soundRuns(of: shard) }
+    func soundRuns(of shard: ShardID) -> [SortedRunName] { real.soundRuns(of: shard) }
     func missingRunRecords(of shard: ShardID) -> UInt64 { real.missingRunRecords(of: shard) }
 
     func isExpired(_ id: TransactionID, in shard: ShardID) -> Bool { real.isExpired(id, in: shard) }

@@ -11,14 +11,14 @@ struct GoodHistoryTests {
     /// answers, and no quorum is lost. Only a world judges the service.
     private static let unused = [
         "ServedDuringFaults", "NotifiedPayments", "EqualReports", "NetPositions", "ClosedWindows", "PrefundedOnly",
-        "SettledOnce", "MoneyAtCentralBank", "OnlyPartiesLearn", "IdentifiersStay", "BlocksHold", "EqualRuns",
+        "SettledOnce", "MoneyAtCentralBank", "OnlyPartiesLearn", "IdentifiersStay", "BlocksHold", "EqualSortedRuns",
         "KeptEntries", "OneHistory", "RecoveryMakesNoMoney", "RecalledByPayer",
         "RefundsWithinPayment", "PaidOnce", "BillPaidOnce",
     ]
 
     private func expectValid(
         _ checker: Checker,
-        idle: [String] = ["MembershipAfterCommit", "MembershipSteps", "RepairCompletes", "RefusedForGood"]
+        idle: [String] = ["MembershipAfterCommit", "MembershipSteps", "RepairCompletes", "RefusalIsFinal"]
     ) {
         checker.finished()
         #expect(checker.violation == nil, "\(checker.violation!)")
@@ -49,9 +49,9 @@ struct GoodHistoryTests {
         if shards == 1 {
             payments.checker.finished()
             #expect(payments.checker.violation == nil)
-            #expect(payments.checker.coverage.idle == quiet + ["CreditStreamOrder", "RefusedForGood"] + Self.unused)
+            #expect(payments.checker.coverage.idle == quiet + ["CreditStreamOrder", "RefusalIsFinal"] + Self.unused)
         } else {
-            expectValid(payments.checker, idle: quiet + ["RefusedForGood"])
+            expectValid(payments.checker, idle: quiet + ["RefusalIsFinal"])
         }
     }
 
@@ -97,7 +97,7 @@ struct GoodHistoryTests {
         }
         cluster.start(cluster.machines[0].node)
         cluster.run(milliseconds: 3_000)
-        expectValid(payments.checker, idle: ["RepairCompletes", "RefusedForGood"])
+        expectValid(payments.checker, idle: ["RepairCompletes", "RefusalIsFinal"])
     }
 
     @Test("finds nothing where ids are made to share fingerprints")

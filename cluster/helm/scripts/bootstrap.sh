@@ -1,17 +1,17 @@
 #!/usr/bin/env bash
-# Runs at each install and upgrade. Issues certificates, founds the cluster once in its life, and adds nodes.
+# Runs at each install and upgrade. Issues certificates, bootstraps the cluster once in its life, and adds nodes.
 # It can be interrupted anywhere.
 # shellcheck source=cluster/helm/scripts/common.sh
 source "${0%/*}/common.sh"
 
-# Makes the files of a cluster that was never founded.
+# Makes the files of a cluster that was never bootstrapped.
 create() {
     local cluster node participants=0
     cluster=$(fixed certificates.cluster)
     if [ -z "$record" ]; then
         if has_own_secrets; then
             [ "$IS_NEW" = true ] || fail "the ConfigMap $RELEASE-record is missing. If cluster $cluster was ever" \
-                "founded, restore the ConfigMap. Otherwise: --set certificates.isNew=true"
+                "bootstrapped, restore the ConfigMap. Otherwise: --set certificates.isNew=true"
         elif [ -n "$(api GET "$core/secrets/$RELEASE-operator")" ]; then
             fail "the Secret $RELEASE-operator is of an earlier cluster, whose ConfigMap $RELEASE-record is missing." \
                 "Restore the ConfigMap. For a new cluster, take another namespace or release name"
@@ -59,7 +59,7 @@ await_node() {
 }
 
 # The record says "begun" before any node may vote. From then on, 'cluster init' refuses nodes that are all empty.
-found() {
+init_cluster() {
     local node code=0
     for node in $(seq "$(recorded nodes)"); do await_node "$node"; done
     [ "$(recorded founding)" = "done" ] || note founding begun by "$HOSTNAME"
@@ -148,10 +148,10 @@ require_same_cluster
 restore
 monitor
 if is_complete; then
-    echo "cluster $(recorded cluster.json | jq -r .cluster) exists, and is never founded again." \
+    echo "cluster $(recorded cluster.json | jq -r .cluster) exists, and is never bootstrapped again." \
         "If all its nodes say that their disks are empty, bring the volumes back"
 else
-    found
+    init_cluster
 fi
 if [ "$NODES" -gt "$(recorded nodes)" ] || [ -n "$(recorded growing)" ]; then grow; fi
 await_readiness

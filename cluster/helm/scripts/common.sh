@@ -39,7 +39,7 @@ api() {
 # Makes or replaces the object that it reads.
 apply() { api PATCH "$1?fieldManager=suanpan&force=true" apply-patch+yaml >/dev/null; }
 
-# The record says which cluster this is, and how far its founding has come. No release owns it, so it outlives them.
+# The record says which cluster this is, and how far its bootstrap has come. No release owns it, so it outlives them.
 read_record() { record=$(api GET "$record_path"); }
 recorded() { jq -j --arg key "$1" '.data[$key] // ""' <<<"$record"; }
 

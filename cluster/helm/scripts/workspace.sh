@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# Prepares the volume of the operator's pod, when the cluster is founded.
+# Prepares the volume of the operator's pod, when the cluster is bootstrapped.
 # shellcheck source=cluster/helm/scripts/common.sh
 source "${0%/*}/common.sh"
 
-echo "waiting until the bootstrap Job has founded the cluster"
+echo "waiting until the bootstrap Job has initialised the cluster"
 until read_record && recorded cluster.json \
     | jq -se '.[0] | .founding == "done" and (.participants == 0 or .isImported)' >/dev/null; do pause 2; done
 

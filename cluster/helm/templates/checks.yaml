@@ -12,7 +12,7 @@
 
 {{- range $name, $value := $record.fixed | default "{}" | fromJson }}
 {{- if ne (toJson $value) (toJson (get $fixed $name)) }}
-{{- fail (print $name " can never change: the cluster was founded with " (toJson $value) ", and the values say "
+{{- fail (print $name " can never change: the cluster was bootstrapped with " (toJson $value) ", and the values say "
   (toJson (get $fixed $name)) ". Set it back, or install another release for a new cluster") }}
 {{- end }}
 {{- end }}

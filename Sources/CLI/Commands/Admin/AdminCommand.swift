@@ -26,7 +26,7 @@ struct AdminCommand: ParsableCommand {
 
 struct AdminUpgrade: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "upgrade", abstract: "Activate the cluster version of a new program, for good.",
+        commandName: "upgrade", abstract: "Activate the cluster version of a new program, permanently.",
         discussion: """
             First restart all nodes with the new program. Until this command, each can go back. It names the nodes \
             that are not ready, and is harmless to repeat. See docs/operating/upgrades.md.

@@ -43,10 +43,10 @@ struct AdminReopen: AsyncParsableCommand {
                 }
                 Terminal.note(text)
             }
-            if withoutWithdrawals { try await admin.resumePayments(in: lacking.shards, .transfersAreBack) }
+            if withoutWithdrawals { try await admin.reopen(lacking.shards, .transfersAreBack) }
         }
         let shards = Set(before.flatMap(\.shards)).sorted()
-        if force { try await admin.resumePayments(in: shards, .forced) }
+        if force { try await admin.reopen(shards, .forced) }
         if let left = try await waits().first {
             throw Failure(.unavailable, "in \(left.shards.named), \(left.reason.why): \(left.reason.advice)")
         }

@@ -9,7 +9,7 @@ import SuanpanWorkspace
 
 struct ClusterInit: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "init", abstract: "Found a new cluster on nodes with empty disks.",
+        commandName: "init", abstract: "Bootstrap a new cluster on nodes with empty disks.",
         discussion: """
             Start all nodes of 'cluster create' first. Repeat the command to continue an interrupted attempt. It is \
             refused if the cluster exists, and also after it has lost all its disks. On other machines, it also \
@@ -28,11 +28,11 @@ struct ClusterInit: AsyncParsableCommand {
 
     func run() async throws {
         let isNew = try await resumable {
-            let isFounded = try await workspace.admin.found(timeout: timeout.duration)
+            let isBootstrapped = try await workspace.admin.bootstrap(timeout: timeout.duration)
             // A local cluster gets its participants from 'cluster up'.
             guard workspace.admin.processes == nil,
                 let version = try await workspace.admin.importGenerated(progress: Terminal.note)
-            else { return isFounded }
+            else { return isBootstrapped }
             if let behind = try await workspace.admin.shards(behind: version) {
                 Terminal.note("not yet known in \(behind)")
             }
@@ -41,12 +41,13 @@ struct ClusterInit: AsyncParsableCommand {
         guard isNew else {
             throw Failure(
                 .alreadyFounded,
-                "the cluster exists, and is never founded again. Nothing was changed. A node on an empty disk joins "
+                "the cluster exists, and is bootstrapped only once. Nothing was changed. A node on an empty disk joins "
                     + "by itself. If all disks are lost, 'admin restore' goes on from a backup, and "
                     + "'suanpan cluster create' makes a new cluster with another id")
         }
         let cluster = try workspace.state().cluster
-        output.render(["cluster": "\(cluster)"], text: "founded cluster \(cluster): 'suanpan cluster status' shows it")
+        output.render(
+            ["cluster": "\(cluster)"], text: "bootstrapped cluster \(cluster): 'suanpan cluster status' shows it")
     }
 }
 

@@ -11,7 +11,7 @@ import Synchronization
 struct ClusterUp: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "up",
-        abstract: "Start the cluster, and create and found it first if there is none.",
+        abstract: "Start the cluster, and create and bootstrap it first if there is none.",
         discussion: """
             The command waits until the cluster can clear payments. If it cannot, --detach ends with an error, and \
             leaves the nodes running.
@@ -117,12 +117,12 @@ struct ClusterUp: AsyncParsableCommand {
             throw Failure(.alreadyRunning, "\(flag) cannot change a running cluster: 'suanpan cluster down' stops it")
         }
         Terminal.note("the cluster runs already (process \(running.pid))")
-        // The other command may still be founding the cluster, and only one may do that.
-        let isFounded = try await waitUntil(for: .startTimeout) {
+        // The other command may still be bootstrapping the cluster, and only one may do that.
+        let isBootstrapped = try await waitUntil(for: .startTimeout) {
             let state = try workspace.state()
-            return state.founding == .done && (state.isImported || state.participants == 0)
+            return state.bootstrap == .done && (state.isImported || state.participants == 0)
         }
-        guard isFounded else {
+        guard isBootstrapped else {
             throw Failure.timeout(waitingFor: "the first start", .startTimeout, state: "see 'suanpan cluster status'")
         }
         let exitCode = try await bringUp(.noting(workspace))

@@ -13,7 +13,7 @@ struct NodeCommand: ParsableCommand {
             The node logs to standard error. SIGTERM stops it gracefully. It reloads changed certificate files by \
             itself within a second, and at once after SIGHUP.
 
-            On an empty disk it waits until 'cluster init' has founded its cluster, or until the cluster admits it.
+            On an empty disk it waits until 'cluster init' has bootstrapped its cluster, or until the cluster admits it.
 
             Examples:
               suanpan cluster create --nodes 1 --shards 1 --replicas 1 --dir single

@@ -36,7 +36,7 @@ struct CalendarCommand: ParsableCommand {
         guard mayClose || next <= first else {
             throw Failure(
                 .notAllowed,
-                "that would close \(first.compactText), which is held open, for good: at most "
+                "that would permanently close \(first.compactText), which is held open: at most "
                     + "\(Limits.maximumOpenDays) days are open. If it may close, "
                     + "'suanpan window calendar hold --cancel' first")
         }
@@ -182,7 +182,7 @@ struct CalendarConfirm: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "confirm", abstract: "Confirm the date, after the cluster was down for more than two days.",
         discussion: """
-            The shards then close all earlier business days, for good. So check the date first. A local \
+            The shards then close all earlier business days permanently. So check the date first. A local \
             cluster needs no confirmation: 'cluster up' trusts the clock of this machine.
 
             Example:

@@ -33,7 +33,7 @@ package final class ExchangeFile: ExchangeStore {
     private var lock: Int32?
 
     /// Opens the file for the provider. `nil` = another provider runs.
-    package static func claim(_ path: String) throws -> ExchangeFile? {
+    package static func acquire(_ path: String) throws -> ExchangeFile? {
         try require(path)
         let lock = open(path + ".lock", O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
         guard lock >= 0 else { throw StoreError("\(path).lock: \(String(cString: strerror(errno)))") }

@@ -18,7 +18,7 @@ package struct EngineConfiguration: Sendable {
     package var logOptions: NodeLog.Options
     /// How long days are retained, and how often checkpoints are taken. Must be the same on all nodes of a cluster.
     package var ledgerOptions: LedgerOptions
-    package var runOptions = RunStore.Options()
+    package var runOptions = SortedRunStore.Options()
     package var scrubPeriod = Limits.scrubPeriod
     /// The simulator also tries small queues.
     package var shardQueueRecords = Limits.shardQueueRecords
@@ -42,7 +42,7 @@ package struct EngineConfiguration: Sendable {
     /// If a group's newest checkpoint is this many segments old, the group takes a new checkpoint early. Otherwise the
     /// log could not delete its old segments.
     package var checkpointLagSegments: UInt64 = 4
-    /// The pace of old entries and runs; see `CopyBudget`.
+    /// The pace of old entries and sorted runs; see `CopyBudget`.
     package var copyBytesPerSecond = Limits.copyBytesPerSecond
 
     /// - Parameter ledgerOptions: with `nil`, the usual ones, with the map's number of retained days.

@@ -69,7 +69,8 @@ package struct EngineEvent: Sendable {
         case unsafeRecovery = "unsafe_recovery"
         case epochBegins = "epoch_begins"
         case logEnded = "log_ended_at_hole"
-        case directoryRecalled = "directory_recalled"
+        /// The raw value is the released name of the event.
+        case directoryResynced = "directory_recalled"
         case replicaBarred = "replica_barred"
         case oldImage = "disk_copied_back"
         case stateMismatch = "state_mismatch"
@@ -158,7 +159,7 @@ package struct EngineEvent: Sendable {
             case .unsafeRecovery: (.error, "unsafe recovery: this replica is now the only member")
             case .logEnded: (.warning, "a recovery has removed a damaged entry and all later ones")
             case .epochBegins: (.warning, "a recovery has begun a new epoch")
-            case .directoryRecalled: (.warning, "the directory takes back lost changes from the shards")
+            case .directoryResynced: (.warning, "the directory takes back lost changes from the shards")
             case .replicaBarred: (.error, "this disk knows entries that the shard has lost, so it gets no replica")
             case .oldImage: (.error, "this disk is an old image; not voting until it has caught up")
             case .stateMismatch: (.error, "two replicas hold different states")

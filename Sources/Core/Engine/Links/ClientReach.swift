@@ -1,11 +1,11 @@
 import SuanpanClearingModel
 
-/// Notices that clients cannot reach this node, while its peers can. Then no election happens by itself.
+/// Detects that clients cannot reach this node, while its peers can. Then no election happens by itself.
 ///
 /// ```
 ///   client ──✗──▶ leader          transfers leadership, if it misses more accounts than it hears
 ///     │             ▲
-///     ▼             │ notice: "these accounts keep being redirected to you"
+///     ▼             │ heartbeat: "these accounts keep being redirected to you"
 ///   follower ───────┘
 /// ```
 /// An account is the first participant of a certificate, and `none` stands for all operators and regulators. So more
@@ -15,7 +15,7 @@ struct ClientReach {
     private static let memory = MonotonicTime.Span.seconds(2)
     /// One account alone may be wrong or hostile. It moves the leaders of a node at most once in this time.
     private static let loneInterval = MonotonicTime.Span.seconds(60)
-    /// After this time the missed accounts may be gone for good, and the node tries to lead again.
+    /// After this time the missed accounts may never return, and the node tries to lead again.
     private static let longestRetreat = MonotonicTime.Span.seconds(600)
     /// A node may have a new address after a start. Caches of name servers keep the old one for up to this long.
     private static let trial = MonotonicTime.Span.seconds(60)
@@ -65,7 +65,7 @@ struct ClientReach {
 /// The accounts that this node sends to one peer, because that peer leads. A client that reaches the peer comes back no
 /// more. One that does not retries again and again.
 struct Redirects {
-    /// In one notice.
+    /// In one heartbeat.
     static let most = 256
     private static let span = MonotonicTime.Span.seconds(1)
 
@@ -99,7 +99,7 @@ extension Links {
         guard linkWatch.maySuspect(now) else { return }
         for connection in connections.all { clientReach.note(connection, now: now) }
         let wasUnreached = clientReach.isUnreached
-        clientReach.evaluate(redirected: peers.flatMap { $0.notice?.redirected ?? [] }, now: now)
+        clientReach.evaluate(redirected: peers.flatMap { $0.heartbeat?.redirected ?? [] }, now: now)
         guard clientReach.isUnreached != wasUnreached else { return }
         if wasUnreached { return context.emit(.leadsForClientsAgain) }
         context.emit(

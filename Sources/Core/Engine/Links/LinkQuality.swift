@@ -56,7 +56,7 @@ struct LinkQuality {
     /// - Parameters:
     ///   - median: the median lag of this node's links.
     ///   - leads: the groups that the peer leads.
-    mutating func judge(median: Span?, leads: [NodeNotice.Leadership], now: MonotonicTime) {
+    mutating func judge(median: Span?, leads: [NodeHeartbeat.Leadership], now: MonotonicTime) {
         if !isOnProbation(now: now) { failedGroups = [] }
         // If the next leader's links fill up too, that must not acquit this one. Otherwise shards would go in circles.
         guard lagsFarMore(than: failedGroups.isEmpty ? median : .zero) else { return lagging = nil }
@@ -73,14 +73,14 @@ struct LinkQuality {
 extension Links {
     /// Runs at every heartbeat.
     func compareLinks() {
-        // After a stall, the peers' notices may still be unread.
+        // After a stall, the peers' heartbeats may still be unread.
         guard linkWatch.maySuspect(now) else { return }
         for peer in peers { peer.quality.measure(roundTrip: peer.isConnected ? peer.roundTrip.current(now: now) : nil) }
         let lags = peers.compactMap(\.quality.lag).sorted()
         let median = lags.isEmpty ? nil : lags[(lags.count - 1) / 2]
         for peer in peers {
             let wasOnProbation = peer.quality.isOnProbation(now: now)
-            peer.quality.judge(median: median, leads: peer.notice?.leads ?? [], now: now)
+            peer.quality.judge(median: median, leads: peer.heartbeat?.leads ?? [], now: now)
             guard !wasOnProbation, peer.quality.isSlow(now: now), let lag = peer.quality.lag else { continue }
             context.emit(.linkSlow, ["peer": "\(peer.node)", "milliseconds": "\(Int(lag.milliseconds))"])
         }

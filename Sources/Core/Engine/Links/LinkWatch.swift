@@ -1,24 +1,24 @@
 import SuanpanClearingModel
 
-/// Remembers when this node last sent notices to its peers, and from when on it may treat a silent peer as failed.
+/// Remembers when this node last sent heartbeats to its peers, and from when on it may treat a silent peer as failed.
 struct LinkWatch {
-    /// `nil` before the first notices.
-    private var noticesSentAt: MonotonicTime?
+    /// `nil` before the first heartbeats.
+    private var heartbeatsSentAt: MonotonicTime?
     private var suspectAfter = MonotonicTime(0)
 
-    /// Notices leave at multiples of the interval, together with Raft's heartbeats.
+    /// Node heartbeats leave at multiples of the interval, together with those of Raft.
     func isDue(_ now: MonotonicTime) -> Bool {
-        noticesSentAt.map { now >= $0.next(multipleOf: Limits.heartbeatInterval) } ?? true
+        heartbeatsSentAt.map { now >= $0.next(multipleOf: Limits.heartbeatInterval) } ?? true
     }
 
-    mutating func noticesSent(_ now: MonotonicTime) { noticesSentAt = now }
+    mutating func heartbeatsSent(_ now: MonotonicTime) { heartbeatsSentAt = now }
 
     /// If the event loop was blocked for a while, messages from peers may still be unread. So the node waits a little
     /// before it treats any peer as silent.
     ///
-    /// - Returns: the time since the last notices.
+    /// - Returns: the time since the last heartbeats.
     mutating func noteStall(_ now: MonotonicTime) -> MonotonicTime.Span {
-        let pause = noticesSentAt.map { now - $0 } ?? .zero
+        let pause = heartbeatsSentAt.map { now - $0 } ?? .zero
         if pause > Limits.heartbeatInterval * 2 { suspectAfter = now + Limits.heartbeatInterval }
         return pause
     }

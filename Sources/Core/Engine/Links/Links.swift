@@ -250,7 +250,7 @@ final class Links: NodePart {
             }
             if connection.dialled == nil { sendHello(connection, as: .peer) }
             connection.process = hello.process
-            peer(replica.node)?.claimants.heard(hello.process, in: hello.lineage, now: now)
+            peer(replica.node)?.processes.heard(hello.process, in: hello.lineage, now: now)
             if hello.lineage.isSibling(of: context.map.lineage) {
                 return turnAway(
                     connection, .wrongCluster,

@@ -3,26 +3,26 @@ import SuanpanRaft
 import SuanpanWire
 
 /// Another node: its connection, the Raft messages that wait to be sent to it in this loop iteration, and its latest
-/// notice.
+/// heartbeat.
 final class Peer {
     let node: NodeID
     /// `nil` while there is no connection. This node then tries to connect.
     private(set) var connection: Connection?
     /// Why there is no connection, or why the present one is about to end.
     var absence: String? = "has not responded yet"
-    /// The last handshake with this peer has failed, because the two belong to different foundings.
+    /// The last handshake with this peer has failed, because the two are from different bootstraps.
     var hasOtherTopology = false
     /// When the last bytes arrived on an earlier connection.
     private var heardBefore: MonotonicTime?
     var redirects = Redirects()
-    var claimants = Claimants()
+    var processes = PeerProcesses()
     /// The peer's replica id, while the peer is connected.
     private(set) var replica: ReplicaID?
     /// Small messages, such as heartbeats and acknowledgements. One frame carries them for all shards.
     private var small = WireWriter()
     /// Messages with entries. Each gets its own frame.
     private var large: [RaftMessage] = []
-    private(set) var notice: NodeNotice?
+    private(set) var heartbeat: NodeHeartbeat?
     /// The last mark that the peer has sent, also on an earlier connection.
     private(set) var mark = DiskMark.blank
     private(set) var silence = PeerSilence()
@@ -46,15 +46,15 @@ final class Peer {
     /// When the last bytes arrived; `nil` = this process has never been connected to the peer.
     var heardAt: MonotonicTime? { connection?.heardAt ?? heardBefore }
     /// Whether its replica of a shard has all runs, as far as this node knows.
-    func hasAllRuns(of shard: ShardID) -> Bool { notice.map { !$0.lackingRuns.contains(shard) } ?? false }
+    func hasAllRuns(of shard: ShardID) -> Bool { heartbeat.map { !$0.lackingRuns.contains(shard) } ?? false }
     /// The version of the directory that this peer has now. After it has lost its disk, that may be less than before.
-    var directoryVersion: DirectoryVersion { notice?.directoryVersion ?? .zero }
+    var directoryVersion: DirectoryVersion { heartbeat?.directoryVersion ?? .zero }
 
     func connected(as replica: ReplicaID, _ connection: Connection) {
         self.connection = connection
         if replica != self.replica { report = nil }
         self.replica = replica
-        notice = nil
+        heartbeat = nil
         absence = nil
         hasOtherTopology = false
         silence = PeerSilence()
@@ -73,18 +73,18 @@ final class Peer {
         replica = nil
         small = WireWriter()
         large = []
-        notice = nil
+        heartbeat = nil
         report = nil
     }
 
-    /// Remembers the peer's latest notice.
+    /// Remembers the peer's latest heartbeat.
     ///
-    /// - Returns: whether the state hashes differ from those in the previous notice.
-    func heard(_ notice: NodeNotice, now: MonotonicTime) -> Bool {
-        defer { self.notice = notice }
-        if notice.mark != .blank { mark = notice.mark }
-        roundTrip.hear(sentAt: notice.sentAt, echo: notice.echo, now: now)
-        return notice.hashes != self.notice?.hashes
+    /// - Returns: whether the state hashes differ from those in the previous heartbeat.
+    func heard(_ heartbeat: NodeHeartbeat, now: MonotonicTime) -> Bool {
+        defer { self.heartbeat = heartbeat }
+        if heartbeat.mark != .blank { mark = heartbeat.mark }
+        roundTrip.hear(sentAt: heartbeat.sentAt, echo: heartbeat.echo, now: now)
+        return heartbeat.hashes != self.heartbeat?.hashes
     }
 
     // MARK: Raft messages of a loop iteration

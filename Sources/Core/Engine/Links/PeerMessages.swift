@@ -20,12 +20,12 @@ package struct StateHash: WireStruct, Hashable {
 }
 
 /// What a node broadcasts to all peers: which groups it leads, the version of its directory, the newest settlement
-/// windows that it has heard of, and what its replicas compare (`Comparison`). A node sends a notice with each
-/// heartbeat, and at once after an important change. Two times in it serve `RoundTrip`.
+/// windows that it has heard of, and what its replicas compare (`Comparison`). It leaves together with Raft's
+/// heartbeats, and at once after an important change. Two times in it serve `RoundTrip`.
 ///
-/// Most of a notice is only a hint. If it is wrong, it costs time but does no harm, because only Raft decides who
+/// Most of a heartbeat is only a hint. If it is wrong, it costs time but does no harm, because only Raft decides who
 /// leads. The windows must be right: leaders write them into entries.
-struct NodeNotice: WireStruct, Equatable {
+struct NodeHeartbeat: WireStruct, Equatable {
     struct Leadership: WireStruct, Equatable {
         var shard: ShardID
         var term: Term
@@ -41,8 +41,8 @@ struct NodeNotice: WireStruct, Equatable {
             try coder.field(&shard)
             try coder.field(&term)
             try coder.field(&commit)
-            try coder.field(&canDecide, "notice that a leader can decide")
-            try coder.field(&hasRules, "notice that a leader has the rules")
+            try coder.field(&canDecide, "flag that a leader can decide")
+            try coder.field(&hasRules, "flag that a leader has the rules")
         }
     }
 
@@ -57,7 +57,7 @@ struct NodeNotice: WireStruct, Equatable {
     var windows: WindowState
     /// By the sender's clock.
     var sentAt: MonotonicTime
-    /// By the receiver's clock; `nil` = the sender has no notice of the receiver yet.
+    /// By the receiver's clock; `nil` = the sender has no heartbeat of the receiver yet.
     var echo: MonotonicTime?
     var leads: [Leadership]
     var hashes: [StateHash]
@@ -71,30 +71,30 @@ struct NodeNotice: WireStruct, Equatable {
     var mark = DiskMark.blank
     var receiverMark = DiskMark.blank
     /// For each replica of the sender, in the order of the shards.
-    var claims: [HistoryClaim] = []
+    var summaries: [HistorySummary] = []
     var disputes: [Dispute] = []
     /// The forks of the sender's halted replicas.
     var forks: [ClusterMap.Fork] = []
 
-    static let blank = NodeNotice(directoryVersion: .zero, windows: .first, sentAt: .zero, leads: [], hashes: [])
+    static let blank = NodeHeartbeat(directoryVersion: .zero, windows: .first, sentAt: .zero, leads: [], hashes: [])
     mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
-        try coder.field(&isDiskFull, "notice of a full disk")
+        try coder.field(&isDiskFull, "flag of a full disk")
         try coder.field(&directoryVersion)
         try coder.field(&windows.open)
         try coder.field(&windows.settled)
-        try coder.check(windows.isPossible, "notice of windows", windows.open.rawValue)
+        try coder.check(windows.isPossible, "known windows", windows.open.rawValue)
         try coder.field(&sentAt)
         try coder.field(&echo)
         try coder.list(&leads, countAs: UInt16.self, "leaderships", atMost: Int(UInt16.max))
         try coder.list(&hashes, countAs: UInt16.self, "state hashes", atMost: Int(UInt16.max))
         try coder.ids(&links, countAs: UInt16.self, "links", atMost: Limits.maximumNodes)
         try coder.ids(&redirected, countAs: UInt16.self, "redirected accounts", atMost: Redirects.most)
-        try coder.field(&isUnreached, "notice of clients that are cut off")
-        try coder.field(&isUntried, "notice of a node without clients")
-        try coder.ids(&lackingRuns, countAs: UInt16.self, "shards that lack runs", atMost: Limits.maximumShards)
+        try coder.field(&isUnreached, "flag of clients that are cut off")
+        try coder.field(&isUntried, "flag of a node without clients")
+        try coder.ids(&lackingRuns, countAs: UInt16.self, "shards that lack sorted runs", atMost: Limits.maximumShards)
         try coder.field(&mark)
         try coder.field(&receiverMark)
-        try coder.list(&claims, countAs: UInt16.self, "claims", atMost: Limits.maximumShards + 1)
+        try coder.list(&summaries, countAs: UInt16.self, "summaries", atMost: Limits.maximumShards + 1)
         try coder.list(&disputes, countAs: UInt16.self, "disputes", atMost: Int(UInt16.max))
         try coder.list(&forks, countAs: UInt16.self, "forks", atMost: Limits.maximumShards + 1)
     }
@@ -116,17 +116,17 @@ struct DiskMark: WireStruct, Equatable {
     }
 }
 
-/// Requests a `RecallPage` from a shard's leader.
-struct RecallRequest: WireStruct {
+/// Requests a `ResyncPage` from a shard's leader.
+struct ResyncRequest: WireStruct {
     var shard = ShardID(1)
     var after = DirectoryVersion.zero
     var position = 0
 
-    static let blank = RecallRequest()
+    static let blank = ResyncRequest()
 
     mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
         try coder.field(&shard)
         try coder.field(&after)
-        try coder.count(&position, "recalled records", atMost: Int(Int32.max))
+        try coder.count(&position, "resync records", atMost: Int(Int32.max))
     }
 }

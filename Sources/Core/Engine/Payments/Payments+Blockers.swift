@@ -78,9 +78,9 @@ extension Payments {
 
     private func pastBlocker(of shard: ClearingShard) -> Blocker? {
         let isGivenUp = replicas.hasGivenUpPast(shard)
-        if replicas.lacksForGood(shard), !isGivenUp {
+        if replicas.lacksPermanently(shard), !isGivenUp {
             return Blocker(
-                .runsMissing, "all replicas lack runs or old entries, so some old ids and subscribers wait",
+                .runsMissing, "all replicas lack sorted runs or old entries, so some old ids and subscribers wait",
                 do: "restore the files; or: suanpan admin recover")
         }
         guard shard.missingRunRecords > 0, replicas.peersWithAllRuns(of: shard.group).isEmpty else { return nil }
@@ -134,7 +134,7 @@ extension Payments {
             for (position, other) in shard.group.comparison.others.enumerated() {
                 guard let heard = links.peer(other.node)?.heardAt else { continue }
                 if now - heard <= ShardAvailability.longestGap,
-                    shard.group.applied - other.claim.applied.index <= 2 * Limits.maximumInflightEntries
+                    shard.group.applied - other.summary.applied.index <= 2 * Limits.maximumInflightEntries
                 {
                     shard.group.comparison.others[position].promptAt = now
                 } else if let promptAt = other.promptAt, now - promptAt < .seconds(2) {

@@ -16,7 +16,7 @@ enum CreditMessage {
 
 /// Sends credit batches and confirmations to the leader of a shard, on this node or on another node. If the link to
 /// that node is cut or slow, a common peer relays them.
-final class CreditExchange: NodePart {
+final class CreditRouter: NodePart {
     /// The newest settlement windows that this node has heard of. Credits wait until their window is open here.
     var windows = WindowState.first
     /// Messages to shards that this node leads itself. They are delivered at the end of the round.
@@ -44,7 +44,7 @@ final class CreditExchange: NodePart {
         let leader = links.leaders[shard].flatMap { links.peer($0.node) }
         // A slow link gets the message too, because a relay with an older program drops it.
         if let leader { send(message, to: leader.node) }
-        if let leader, isGood(leader), leader.notice?.leads.contains(where: { $0.shard == shard }) == true {
+        if let leader, isGood(leader), leader.heartbeat?.leads.contains(where: { $0.shard == shard }) == true {
             return true
         }
         // This node does not hear of an election beyond a cut link. So any replica there may lead.
@@ -52,7 +52,7 @@ final class CreditExchange: NodePart {
             !isGood(peer) && (peer === leader || context.map.wanted(shard).contains(peer.node))
         }
         let relays = links.peers.filter { relay in
-            isGood(relay) && hidden.contains { relay.notice?.links.contains($0.node) == true }
+            isGood(relay) && hidden.contains { relay.heartbeat?.links.contains($0.node) == true }
         }
         guard !relays.isEmpty else { return leader?.isConnected == true }
         let relay = relays[Int(way % UInt64(relays.count))]
@@ -60,7 +60,7 @@ final class CreditExchange: NodePart {
         return true
     }
 
-    private func isGood(_ peer: Peer) -> Bool { peer.notice != nil && !peer.quality.isSlow(now: now) }
+    private func isGood(_ peer: Peer) -> Bool { peer.heartbeat != nil && !peer.quality.isSlow(now: now) }
 
     private func send(_ message: CreditMessage, to node: NodeID) {
         switch message {
@@ -83,7 +83,7 @@ final class CreditExchange: NodePart {
 extension Payments {
     func receive(_ message: CreditMessage, from node: NodeID) {
         guard replicas.groups.isClearing(message.ends.sender) else { return }
-        guard let leader = leader(of: message.ends.receiver) else { return exchange.relay(message, from: node) }
+        guard let leader = leader(of: message.ends.receiver) else { return router.relay(message, from: node) }
         switch message {
         case .batch(let batch): leader.receive(batch)
         case .confirmation(let confirmation): leader.receive(confirmation)
@@ -91,10 +91,10 @@ extension Payments {
     }
 
     func deliverLoopback() {
-        while !exchange.loopback.isEmpty {
-            let messages = exchange.loopback.take()
+        while !router.loopback.isEmpty {
+            let messages = router.loopback.take()
             for message in messages { receive(message, from: me.node) }
-            exchange.loopback.reuse(messages)
+            router.loopback.reuse(messages)
         }
     }
 

@@ -69,8 +69,8 @@ extension Payments {
         }
     }
 
-    func receive(_ request: RecallRequest, from node: NodeID) {
-        guard let page = replicas.recallPage(for: request) else { return }
-        links.sendFrame(.recallReply, to: node) { page.encode(into: &$0) }
+    func receive(_ request: ResyncRequest, from node: NodeID) {
+        guard let page = replicas.resyncPage(for: request) else { return }
+        links.sendFrame(.resyncReply, to: node) { page.encode(into: &$0) }
     }
 }

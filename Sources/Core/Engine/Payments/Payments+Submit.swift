@@ -22,7 +22,7 @@ extension Payments {
         }
         charge(submit, requests: 1, bytes: bytes, to: connection, shard)
         let request = PendingRequest(reply: reply, count: submit.count, bytes: bytes, account: connection.account)
-        admit(request, submit.records, RunSearch(shard), to: leader)
+        admit(request, submit.records, SortedRunSearch(shard), to: leader)
     }
 
     /// Takes requests of one record each, as if they had come one after the other. Usually all are admitted at once.
@@ -46,7 +46,7 @@ extension Payments {
                 <= min(leader.sequence.recordRoom, context.configuration.entryRecords, Limits.maximumRecords),
             refusal(of: singles, requests: singles.count, bytes: bytes, connection, leader) == nil
         else { return false }
-        var search = RunSearch(leader.replica)
+        var search = SortedRunSearch(leader.replica)
         let facts = facts(for: singles.records, &search, leader)
         guard !search.isUnreadable, !search.needsDisk else { return false }
         charge(singles, requests: singles.count, bytes: bytes, to: connection, leader.replica)
@@ -108,7 +108,7 @@ extension Payments {
     /// Looks the records up, and puts them into the open entry together with their facts. If that needs the disk, the
     /// request waits, and later requests pass it. Then it comes here again.
     private func admit(
-        _ request: PendingRequest, _ records: UnsafeRawBufferPointer, _ search: RunSearch, to leader: ShardLeader
+        _ request: PendingRequest, _ records: UnsafeRawBufferPointer, _ search: SortedRunSearch, to leader: ShardLeader
     ) {
         var search = search
         let shard = search.shard
@@ -132,7 +132,8 @@ extension Payments {
     }
 
     /// The facts that records need in the open entry. They are complete unless `search` says otherwise afterwards.
-    private func facts(for records: UnsafeRawBufferPointer, _ search: inout RunSearch, _ leader: ShardLeader) -> [Fact]
+    private func facts(for records: UnsafeRawBufferPointer, _ search: inout SortedRunSearch, _ leader: ShardLeader)
+        -> [Fact]
     {
         let shard = search.shard
         if leader.open.records == 0 { leader.sequence.horizon = max(leader.sequence.horizon, shard.horizons.due) }
@@ -155,7 +156,7 @@ extension Payments {
     }
 
     @inline(never)
-    private func readPages(for request: PendingRequest, _ records: Slab, _ search: RunSearch) {
+    private func readPages(for request: PendingRequest, _ records: Slab, _ search: SortedRunSearch) {
         pageReads.read(search, for: request) { [unowned self] search in
             let shard = search.shard
             guard !search.isUnreadable else { return refuseUnreadable(request, records, search) }
@@ -168,7 +169,7 @@ extension Payments {
 
     /// If the run was given up, the refusal names a record that needs it. The client then sends the others again.
     @inline(never)
-    private func refuseUnreadable(_ request: PendingRequest, _ records: Slab, _ search: RunSearch) {
+    private func refuseUnreadable(_ request: PendingRequest, _ records: Slab, _ search: SortedRunSearch) {
         defer { withExtendedLifetime(records) {} }
         RareEvent.runUnavailable.happened()
         let shard = search.shard

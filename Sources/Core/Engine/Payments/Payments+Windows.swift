@@ -5,9 +5,9 @@ import SuanpanWire
 /// both numbers into its entries.
 ///
 /// ```
-/// command ──▶ directory's log ──▶ its replicas ──notices──▶ all nodes: learn ──▶ next entry of each shard
-///                                                                                  │ W: opens, and later closes
-///                                                                                  ▼ S: is settled
+/// command ──▶ directory's log ──▶ its replicas ──heartbeats──▶ all nodes: learn ──▶ next entry of each shard
+///                                                                                     │ W: opens, and later closes
+///                                                                                     ▼ S: is settled
 /// ```
 extension Payments {
     /// Adopts windows that the directory has decided, if they are newer. Shards that this node leads then write an
@@ -16,14 +16,14 @@ extension Payments {
     /// - Parameter heard: from this node's replica of the directory, from another node, or from an entry of a shard.
     func learn(_ heard: WindowState) {
         let known = windows
-        exchange.windows.raise(to: heard)
+        router.windows.raise(to: heard)
         guard windows != known else { return }
         for leader in shardLeaders { leader.isQuiet = false }
     }
 
     /// An epoch begins. Only the windows in this node's ledgers still count: others may be of a history that is lost.
     func forgetHeardWindows() {
-        exchange.windows = .first
+        router.windows = .first
         for group in replicas.groups.all { learn(group.ledger.windowState) }
     }
 

@@ -13,7 +13,7 @@ final class Payments: NodePart {
     private(set) var shardLeaders: [ShardLeader] = []
     private var leaderByShard: [ShardLeader?]
     private(set) var directoryLeader: DirectoryLeader?
-    let exchange: CreditExchange
+    let router: CreditRouter
     /// Key for the hashes that link credit batches to each other.
     let hashKey: SipHash
     var batching = Batching()
@@ -32,7 +32,7 @@ final class Payments: NodePart {
         self.links = links
         self.replicas = replicas
         leaderByShard = Array(repeating: nil, count: replicas.groups.shardCount)
-        exchange = CreditExchange(context, links, replicas)
+        router = CreditRouter(context, links, replicas)
         hashKey = SipHash(cluster: context.configuration.topology.cluster)
         windowWatch = WindowWatch(context, replicas)
         pageReads = PageReads(context, links)
@@ -42,7 +42,7 @@ final class Payments: NodePart {
     }
 
     /// The newest settlement windows that this node has heard of. See `learn`.
-    var windows: WindowState { exchange.windows }
+    var windows: WindowState { router.windows }
 
     /// Number of records that this node's leaders have accepted and not applied yet.
     var queuedRecords: Int { shardLeaders.reduce(0) { $0 + $1.queuedRecords } }
@@ -50,10 +50,10 @@ final class Payments: NodePart {
     // MARK: The steps of a loop iteration
 
     /// Replies to the requests of an entry that was just applied, and collects its notifications.
-    func reply(to applied: AppliedEntry, of group: Group) {
+    func entryApplied(_ applied: AppliedEntry, of group: Group) {
         if applied.entry.kind == .data {
             switch group.machine {
-            case .clearing(let shard): reply(to: applied, of: shard)
+            case .clearing(let shard): publishDecisions(in: applied, of: shard)
             case .directory(let replica):
                 directoryLeader?.reply(to: applied.entry)
                 learn(replica.ledger.windows)
@@ -62,7 +62,7 @@ final class Payments: NodePart {
         if applied.makesReady { beginLeadership(of: group) }
     }
 
-    private func reply(to applied: AppliedEntry, of shard: ClearingShard) {
+    private func publishDecisions(in applied: AppliedEntry, of shard: ClearingShard) {
         learn(shard.ledger.windowState)
         if !shard.feeds.isEmpty { subscriptions.decided(applied.entry, by: shard) }
         guard shard.group.isLeader else { return }
@@ -81,7 +81,7 @@ final class Payments: NodePart {
             ])
     }
 
-    /// Proposes the entries that are due. At the end of a round, the leaders exchange their credits first.
+    /// Proposes the entries that are due. At the end of a round, the leaders send their credits first.
     func propose() {
         let endsRound = batching.endsRound(
             now: now, isTick: isTick, records: context.metrics.submittedRecords, undecided: queuedRecords)
@@ -134,7 +134,7 @@ final class Payments: NodePart {
         switch group.machine {
         case .clearing(let shard):
             precondition(leaderByShard[slot] == nil, "the last leadership of \(group.shard) has not ended")
-            leaderByShard[slot] = ShardLeader(of: shard, context, links, replicas, exchange)
+            leaderByShard[slot] = ShardLeader(of: shard, context, links, replicas, router)
             shardLeaders = leaderByShard.compactMap { $0 }
         case .directory(let replica): directoryLeader = DirectoryLeader(of: replica, context, links, replicas)
         }

@@ -25,7 +25,7 @@ struct Admission: WireStruct {
 ///                └── a restore sends the first map of an epoch ───────────▶ the incarnation in that map
 ///   no map ── a peer of the disk's history dials, and sends `Admission` ─▶ the same incarnation
 /// ```
-/// It never founds a cluster by itself: only a person can tell a new cluster from one that has lost all disks.
+/// It never bootstraps a cluster by itself: only a person can tell a new cluster from one that has lost all disks.
 package final class Newcomer {
     package let cluster: ClusterID
     package let node: NodeID
@@ -54,7 +54,7 @@ package final class Newcomer {
             return "its file 'map' is missing or damaged; do: wait until a peer has sent the map. If the peers run, "
                 + "and none does, a recovery has left this disk out: \(Replicas.newDisk(for: node))"
         }
-        if stored != nil { return "the founding of the cluster was interrupted; do: suanpan cluster init" }
+        if stored != nil { return "the bootstrap of the cluster was interrupted; do: suanpan cluster init" }
         return "its disk is empty; do: for a new cluster, suanpan cluster init; otherwise it joins by itself as soon "
             + "as the cluster has it in its map, and all its shards have a leader"
     }
@@ -234,7 +234,7 @@ package final class Newcomer {
                 admission.map.topology.cluster == cluster, continuesHistory(admission)
             else { return }
             begin(as: admission.replica, admission.map)
-        case (.client, .found) where !isBusy: serve(try FoundRequest.decode(body), header.request, connection)
+        case (.client, .found) where !isBusy: serve(try BootstrapRequest.decode(body), header.request, connection)
         case (.client, .recovery) where !isBusy && identity == nil:
             serve(try RecoveryRequest.decode(body), header.request, connection)
         case (.client, _) where header.type != .goodbye: send(unavailable, request: header.request, on: connection)
@@ -246,7 +246,7 @@ package final class Newcomer {
     private func continuesHistory(_ admission: Admission) -> Bool {
         guard let history else { return true }
         let map = admission.map
-        return map.founding == history.founding && map.lineage.continues(history.lineage)
+        return map.bootstrapID == history.bootstrapID && map.lineage.continues(history.lineage)
             && map.admits(admission.replica, from: history.epoch)
     }
 
@@ -266,7 +266,7 @@ package final class Newcomer {
             else { return close(connection) }
             if let stored {
                 guard hello.digest == TopologyDigest(stored.map) else {
-                    let advice = "node \(node) belongs to another founding: empty its data directory"
+                    let advice = "node \(node) is from another bootstrap: empty its data directory"
                     return close(connection, Refusal(.wrongCluster, message: advice))
                 }
                 // A node has started, so all were prepared.
@@ -295,11 +295,13 @@ package final class Newcomer {
 
     private var stranger: String { "this is node \(node) of cluster \(cluster): check the addresses in the topology" }
 
-    private func serve(_ request: FoundRequest, _ id: UInt64, _ connection: Connection) {
+    private func serve(_ request: BootstrapRequest, _ id: UInt64, _ connection: Connection) {
         func refuse(_ message: String) { send(Refusal(.wrongCluster, message: message), request: id, on: connection) }
         let reply = { [unowned self] in
-            let state: FoundReply.State = identity != nil ? .started : stored != nil ? .prepared : .empty
-            send(FoundReply(node: node, state: state, founding: stored?.map.founding ?? 0), request: id, on: connection)
+            let state: BootstrapReply.State = identity != nil ? .started : stored != nil ? .prepared : .empty
+            send(
+                BootstrapReply(node: node, state: state, bootstrapID: stored?.map.bootstrapID ?? 0), request: id,
+                on: connection)
         }
         guard let map = request.map, identity == nil else { return reply() }
         guard request.node == node, map.topology.node(node) != nil, map.topology.cluster == cluster else {
@@ -310,7 +312,7 @@ package final class Newcomer {
         switch (request.step, stored?.map) {
         case (.prepare, nil): store(MapFile(map, isPrepared: true), then: reply)
         case (.start, map): begin(as: ReplicaID(node: node, incarnation: .first), map, then: reply)
-        case (.start, let other?) where other.founding == map.founding:
+        case (.start, let other?) where other.bootstrapID == map.bootstrapID:
             refuse("node \(node) was prepared with another topology: use that one, or empty its data directory")
         default: reply()
         }

@@ -14,7 +14,7 @@ extension Placement {
     func serve(_ request: RecoveryRequest, _ reply: ReplyAddress, _ connection: Connection) {
         guard request.node == me.node, request.map.map(isOfThisCluster) ?? true else {
             return replicas.refuse(
-                reply, shard: .directory, .wrongCluster, message: "this is node \(me) of another founding")
+                reply, shard: .directory, .wrongCluster, message: "this is node \(me) of another bootstrap")
         }
         guard phase == .running else { return replicas.refuse(reply, shard: .directory, .unavailable) }
         if let first = request.map {
@@ -49,7 +49,7 @@ extension Placement {
         replica.mayHaveLostEnd = group.raft.mayHaveLostEnd
         guard let shard = group.clearing else { return replica }
         replica.missing = replicas.missingPast(of: shard)
-        replica.isStuck = replicas.lacksForGood(shard) && (mended != nil || !replicas.hasGivenUpPast(shard))
+        replica.isStuck = replicas.lacksPermanently(shard) && (mended != nil || !replicas.hasGivenUpPast(shard))
         return replica
     }
 

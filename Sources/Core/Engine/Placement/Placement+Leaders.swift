@@ -19,7 +19,7 @@ extension Placement {
     func handicap(of node: NodeID) -> Handicap {
         if node == me.node { return replicas.isDiskFull || links.clientReach.isUnreached ? .servesNobody : .none }
         guard let peer = links.peer(node) else { return .servesNobody }
-        if let notice = peer.notice, notice.isDiskFull || notice.isUnreached { return .servesNobody }
+        if let heartbeat = peer.heartbeat, heartbeat.isDiskFull || heartbeat.isUnreached { return .servesNobody }
         return peer.quality.isOnProbation(now: now) ? .slowLink : .none
     }
 
@@ -44,17 +44,17 @@ extension Placement {
     /// has its log. Runs at every heartbeat.
     func preferReadyLeaders() {
         for group in replicas.groups.all {
-            let readier = group.comparison.others.filter { $0.claim.applied.index - group.applied > Self.behind }
+            let readier = group.comparison.others.filter { $0.summary.applied.index - group.applied > Self.behind }
             group.raft.isBehind = !readier.isEmpty
             guard group.isLeader, !group.isReady, !readier.isEmpty else { continue }
             transferLeadership(of: group, among: readier.map(\.node))
         }
     }
 
-    /// Whether the replica of another node would be ready at once, as its last notice shows.
+    /// Whether the replica of another node would be ready at once, as its last heartbeat shows.
     private func hasCaughtUp(_ node: NodeID, in group: Group) -> Bool {
         group.comparison.others.contains {
-            $0.node == node && $0.claim.committed.index - $0.claim.applied.index <= Self.behind
+            $0.node == node && $0.summary.committed.index - $0.summary.applied.index <= Self.behind
         }
     }
 
@@ -65,7 +65,7 @@ extension Placement {
         func rank(_ follower: FollowerStatus) -> (Int, Int, Int, Int, LogIndex) {
             let peer = links.peer(follower.replica.node)
             return (
-                peer?.notice?.redirected.isEmpty == false ? 1 : 0, peer?.hasAllRuns(of: group.shard) == true ? 1 : 0,
+                peer?.heartbeat?.redirected.isEmpty == false ? 1 : 0, peer?.hasAllRuns(of: group.shard) == true ? 1 : 0,
                 handicap(of: follower.replica.node) == .none ? 1 : 0,
                 hasCaughtUp(follower.replica.node, in: group) ? 1 : 0, follower.match
             )
@@ -90,7 +90,7 @@ extension Placement {
                 handicap(of: peer.node) == .none, peer.hasAllRuns(of: group.shard), hasCaughtUp(peer.node, in: group)
             else { continue }
             // A shard that clients use does not go to a node that none of them has found yet.
-            if peer.notice?.isUntried == true, links.clientReach.isInUse { continue }
+            if peer.heartbeat?.isUntried == true, links.clientReach.isInUse { continue }
             group.noteTransferTry(now: now)
             context.emit(.returnsToPreferredLeader, of: group.shard, ["to": "\(target.node)"])
             replicas.raft(of: group) { $0.transferLeadership(to: target, now: now, &$1) }

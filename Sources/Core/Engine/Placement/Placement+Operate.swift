@@ -24,8 +24,8 @@ extension Placement {
         switch operation {
         case .transferLeadership(_, let node): group.isLeader ? transferLeadership(of: group, to: node) : nil
         case .confirmDate(_, let today): group.isReady ? replicas.confirm(today, for: group) : nil
-        case .resumePayments(let shard, let epoch, let reason):
-            shard.isDirectory ? OperateReply(.done) : payments.leader(of: shard)?.resume(reason, in: epoch)
+        case .reopen(let shard, let epoch, let reason):
+            shard.isDirectory ? OperateReply(.done) : payments.leader(of: shard)?.reopen(reason, in: epoch)
         }
     }
 

@@ -62,7 +62,7 @@ extension Placement {
             if propose(map) { context.emit(.mapPlanned, ["change": "activate version \(map.activeVersion)"]) }
             return
         }
-        if let place = copies.backupSource.status?.place, place != map.backup, place != context.map.backup {
+        if let place = stateTransfer.backupSource.status?.place, place != map.backup, place != context.map.backup {
             var next = map
             next.number += 1
             next.backup = place

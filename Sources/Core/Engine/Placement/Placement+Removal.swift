@@ -23,7 +23,7 @@ struct Removal: WireStruct {
 ///
 /// A removed replica keeps its promises. Its log starts at a committed entry, as after a snapshot, and it keeps its
 /// term and its vote. So if the map wants it again, it goes on like one that has lost its state
-/// (Copies+LostState.swift). While it sleeps it replies to nobody.
+/// (StateTransfer+LostState.swift). While it sleeps it replies to nobody.
 extension Placement {
     /// A replica that is still at work ignores the removal, because the leader repeats it.
     func receive(_ removal: Removal, from node: NodeID) {
@@ -61,7 +61,7 @@ extension Placement {
         guard replicas.groups.contains(group), !group.lacksState else { return }
         // If it happens twice, the cause is in the program or the machine, and a third try would not help.
         if rebuilt.contains(group.shard) { return replicas.raft(of: group) { $0.halt(.otherState(index), &$1) } }
-        // The replica gives up its runs too, so the other one must have them all.
+        // The replica gives up its sorted runs too, so the other one must have them all.
         guard phase == .running, !group.isLeader, links.peer(node)?.hasAllRuns(of: group.shard) == true,
             replicas.log.term(of: group.shard, at: group.applied) == group.head.term, retire(group)
         else { return }
@@ -69,7 +69,7 @@ extension Placement {
         replicas.log.appendHardState(group.raft.hardState, shard: group.shard)
         replicas.discardState(of: group.shard, through: group.head)
         context.emit(.replicaRebuilt, of: group.shard, ["index": "\(index)"])
-        replicas.raise(.noticeDue)
+        replicas.raise(.nodeHeartbeatDue)
     }
 
     /// Puts a replica to sleep. Returns `false` if it is still at work.
@@ -77,10 +77,10 @@ extension Placement {
         if let shard = group.clearing {
             guard payments.leave(shard), !shard.idRuns.isBuilding, !shard.refundRuns.isBuilding else { return false }
         }
-        guard !group.isCheckpointing, copies.isDone(with: group.shard) else { return false }
+        guard !group.isCheckpointing, stateTransfer.isDone(with: group.shard) else { return false }
         replicas.refusePostponed(group)
         replicas.groups.remove(group)
-        copies.backfill.forget(group.shard)
+        stateTransfer.backfill.forget(group.shard)
         replicas.runs.stop(group.shard)
         return true
     }

@@ -33,7 +33,7 @@ extension Placement {
     /// A replaced leader keeps its clients until it hears of the new term. That news may wait for seconds behind old
     /// entries, and a new connection has none.
     private func resetIfReplaced(_ peer: Peer) {
-        guard let link = peer.connection, let leads = peer.notice?.leads,
+        guard let link = peer.connection, let leads = peer.heartbeat?.leads,
             peer.roundTrip.current(now: now) ?? .zero > Limits.electionTimeoutMaximum
         else { return }
         let isReplaced = leads.contains { lead in

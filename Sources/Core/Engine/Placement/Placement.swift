@@ -16,7 +16,7 @@ final class Placement: NodePart {
     let links: Links
     let replicas: Replicas
     let payments: Payments
-    let copies: Copies
+    let stateTransfer: StateTransfer
 
     /// Reads and writes the file of the map. After a failure, the next write waits until `retryAt`.
     let files = SmallFiles()
@@ -34,12 +34,15 @@ final class Placement: NodePart {
     /// The memory that the process may still take, for the planner.
     var freeMemoryBytes: UInt64?
 
-    init(_ context: NodeContext, _ links: Links, _ replicas: Replicas, _ payments: Payments, _ copies: Copies) {
+    init(
+        _ context: NodeContext, _ links: Links, _ replicas: Replicas, _ payments: Payments,
+        _ stateTransfer: StateTransfer
+    ) {
         self.context = context
         self.links = links
         self.replicas = replicas
         self.payments = payments
-        self.copies = copies
+        self.stateTransfer = stateTransfer
     }
 
     /// Takes a map if it is newer than all that this node has.
@@ -139,7 +142,7 @@ final class Placement: NodePart {
         links.dismiss(connection)
         connection.saidGoodbye = true
         payments.subscriptions.ended(connection)
-        copies.connectionEnded(connection.id, "connection lost")
+        stateTransfer.connectionEnded(connection.id, "connection lost")
         replicas.connectionEnded(connection)
     }
 }

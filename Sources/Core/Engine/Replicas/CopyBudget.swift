@@ -22,7 +22,7 @@ extension Replicas {
         return context.configuration.copyBytesPerSecond * halves / 2
     }
 
-    /// Whether the disk has room for old entries and runs, beside that for new payments.
+    /// Whether the disk has room for old entries and sorted runs, beside that for new payments.
     var hasRoomForCopies: Bool {
         let room = UInt64(
             context.configuration.logOptions.diskReserveBytes + 2 * context.configuration.logOptions.segmentBytes)

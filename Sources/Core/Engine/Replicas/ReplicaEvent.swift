@@ -4,8 +4,8 @@ import SuanpanRaft
 
 /// Something that has happened to the replicas, and that an owner above them must act on. `Engine` hands it over.
 enum ReplicaEvent {
-    /// The peers should get a notice now, and not only with the next heartbeat.
-    case noticeDue
+    /// The peers should get a node heartbeat now, before its interval ends.
+    case nodeHeartbeatDue
     /// Committed entries were read from the disk, and can be applied.
     case loaded(Group, [RaftEntry])
 
@@ -17,7 +17,7 @@ enum ReplicaEvent {
     /// The replica has got its ledger from a checkpoint or a snapshot, without applying the entries.
     case ledgerReplaced(Group)
 
-    // For `Copies`.
+    // For `StateTransfer`.
     case needsSnapshot(Group, follower: ReplicaID)
     case snapshotWritten(ShardID, LogIndex, bytes: UInt64)
     case snapshotFailed(ShardID, LogIndex, DiskError)

@@ -65,7 +65,7 @@ extension Replicas {
             return nil
         }
         let applied = group.apply(entry, in: context)
-        // A replay is faster than the notices, and must not pass a claim without comparing it.
+        // A replay is faster than the heartbeats, and must not pass a peer's summary without comparing it.
         if group.applied.rawValue % UInt64(Comparison.memory) == 0 {
             for other in group.comparison.others.indices { compareHashes(of: group, with: other) }
         }
@@ -105,7 +105,7 @@ extension Replicas {
             group.stuckSince = nil
             group.readFailedAt = nil
         }
-        if let failed = group.readFailedAt, now - failed >= .seconds(1) { group.resumeApply() }
+        if let failed = group.readFailedAt, now - failed >= .seconds(1) { group.retryApply() }
         return group.stuckSince.map { now - $0 } ?? MonotonicTime.Span(nanoseconds: 0)
     }
 }

@@ -2,7 +2,8 @@ import SuanpanClearingModel
 import SuanpanFileFormats
 import SuanpanLogStore
 
-/// Tells Raft which entries the log cannot read, and moves the start of a log past them. `Copies` fetches the entries.
+/// Tells Raft which entries the log cannot read, and moves the start of a log past them. `StateTransfer` fetches the
+/// entries.
 extension Replicas {
     func foundDamage(_ shard: ShardID, from: LogIndex, through: LogIndex, file: FileName, offset: Int) {
         context.emit(
@@ -40,7 +41,7 @@ extension Replicas {
         let isRepair = group.raft.holeIndex != nil
         raft(of: group) { $0.holeRepaired(log.known(of: shard), &$1) }
         // Apply may have stopped before the hole.
-        group.resumeApply()
+        group.retryApply()
         if isRepair { context.emit(.damageRepaired, of: shard) }
     }
 

@@ -45,13 +45,13 @@ extension Replicas {
             freeBytes = bytes
             isDiskFull = true
             context.emit(.diskFull, ["free_bytes": "\(bytes)"])
-            raise(.noticeDue)
+            raise(.nodeHeartbeatDue)
             raise(.diskFull)
         case .diskRecovered(let bytes):
             freeBytes = bytes
             isDiskFull = false
             context.emit(.diskRecovered, ["free_bytes": "\(bytes)"])
-            raise(.noticeDue)
+            raise(.nodeHeartbeatDue)
         case .activeSegmentLost(let file):
             context.fail(
                 "\(file) was removed, replaced or cut short while the node wrote to it, so it acknowledges no more. "

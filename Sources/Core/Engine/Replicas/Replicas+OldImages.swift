@@ -2,16 +2,16 @@ import SuanpanClearingModel
 import SuanpanLogStore
 import SuanpanWire
 
-/// Notices that this node was started from an old image of its disk. Such a disk looks intact, but has forgotten votes
-/// and acknowledgements. Each peer remembers the node's last `DiskMark` in memory, and its first notice names it. That
-/// notice comes before its Raft messages.
+/// Detects that this node was started from an old image of its disk. Such a disk looks intact, but has forgotten votes
+/// and acknowledgements. Each peer remembers the node's last `DiskMark` in memory, and its first heartbeat names
+/// it. That heartbeat comes before its Raft messages.
 ///
-/// Nobody notices it if all peers have restarted too: docs/operating/disasters.md.
+/// Nobody detects it if all peers have restarted too: docs/operating/disasters.md.
 extension Replicas {
     /// The new mark replaces the one that the peer remembers. So it is blank until that one is checked, and until the
     /// fences that it may have caused would survive a crash.
     func diskMark(for peer: Peer) -> DiskMark {
-        guard phase != .starting, peer.notice != nil, log.syncedThrough >= fencedAt else { return .blank }
+        guard phase != .starting, peer.heartbeat != nil, log.syncedThrough >= fencedAt else { return .blank }
         return DiskMark(incarnation: me.incarnation, boot: bootNumber, synced: log.syncedAddress)
     }
 
@@ -19,7 +19,7 @@ extension Replicas {
     func checkDiskMarks() {
         guard let start = startAddress, !isOldImage else { return }
         let witness = links.peers.first { peer in
-            guard let mark = peer.notice?.receiverMark else { return false }
+            guard let mark = peer.heartbeat?.receiverMark else { return false }
             return mark.incarnation == me.incarnation && mark.boot != bootNumber && mark.synced > start
         }
         guard let witness else { return }

@@ -36,7 +36,7 @@ extension Replicas {
             group.leaderSince = now
             links.leaders.learn(me.node, leads: group.shard, in: term)
             context.emit(.leader, of: group.shard, ["term": "\(term)"])
-            raise(.noticeDue)
+            raise(.nodeHeartbeatDue)
         case .becameFollower(let term, let leader):
             if group.leaderSince != nil {
                 group.leaderSince = nil

@@ -121,13 +121,14 @@ extension Replicas {
     }
 
     /// Whether the replica lacks a part of its past, and no other replica can give it any of that.
-    func lacksForGood(_ shard: ClearingShard) -> Bool {
+    func lacksPermanently(_ shard: ClearingShard) -> Bool {
         shard.shortage.seconds >= Shortage.patience && shard.shortage.covers(shortage(of: shard))
     }
 
-    /// Whether an operator has given up all that the replica lacks for good: it lies before the shard's last recovery.
+    /// Whether an operator has given up all that the replica permanently lacks: it lies before the shard's last
+    /// recovery.
     func hasGivenUpPast(_ shard: ClearingShard) -> Bool {
-        guard lacksForGood(shard), let loss = context.map.losses.last(where: { $0.shard == shard.shard }),
+        guard lacksPermanently(shard), let loss = context.map.losses.last(where: { $0.shard == shard.shard }),
             loss.givesUpPast, let end = shard.ledger.epochStarts.first(where: { $0.epoch >= loss.epoch })?.nextOrdinal
         else { return false }
         let gaps = [shard.idRuns, shard.refundRuns].flatMap { $0.gaps(below: shard.ledger.border) }

@@ -46,7 +46,7 @@ extension Replicas {
         var state = recovered.raft
         var checkpoint = checkpoint
         if checkpoint?.info.index ?? .zero < state.snapshotIndex {
-            // See Copies+LostState.swift.
+            // See StateTransfer+LostState.swift.
             state.fence.insert(.noState)
             if !wasRemoved(recovered) {
                 context.emit(.stateLost, of: shard, ["snapshot_index": "\(state.snapshotIndex)"])
@@ -55,7 +55,7 @@ extension Replicas {
         }
         let applied = checkpoint?.info.index ?? .zero
         if state.membership == .empty, state.snapshotIndex == .zero {
-            // The log is empty. Only those who founded the shard are in its first membership.
+            // The log is empty. Only the shard's first replicas are in its first membership.
             state.membership = firstMembership(of: shard)
             log.appendLogStart(shard: shard, index: .zero, term: .zero, membership: state.membership)
         }
@@ -148,7 +148,7 @@ extension Replicas {
         context.emit(.recovered, ["replica": "\(me)", "groups": "\(groups.all.count)"])
         if isOldImage { fencedAt = log.appendedThrough }
         for peer in links.peers { compareReplicas(with: peer) }
-        raise(.noticeDue)
+        raise(.nodeHeartbeatDue)
     }
 
     /// Moves a replica into the epoch of the map.
@@ -180,7 +180,7 @@ extension Replicas {
         return Membership(voters: nodes.map { ReplicaID(node: $0, incarnation: .first) })
     }
 
-    /// Starts the log of a sleeping replica after a committed entry, and then deletes its checkpoints and runs.
+    /// Starts the log of a sleeping replica after a committed entry, and then deletes its checkpoints and sorted runs.
     func discardState(of shard: ShardID, through head: SnapshotHead) {
         let begins = log.appendLogStart(shard: shard, index: head.index, term: head.term, membership: head.membership)
         removals.append((shard, begins))

@@ -54,10 +54,11 @@ final class Replicas: NodePart {
     var freeBytes: UInt64?
 
     // The sorted runs.
-    let runs: RunStore
-    /// The items that the runs may still sort in this tick, and the applied records for which they got their share.
+    let runs: SortedRunStore
+    /// The items that the sorted runs may still sort in this tick, and the applied records for which they got their
+    /// share.
     var runWork = (items: 0, appliedRecords: UInt64(0))
-    /// Whether an operation of the runs has completed in this loop iteration.
+    /// Whether an operation of the sorted runs has completed in this loop iteration.
     private var hasRunProgress = false
 
     init(_ context: NodeContext, _ links: Links) {
@@ -69,7 +70,7 @@ final class Replicas: NodePart {
         groups = GroupTable(shards: shards.count)
         leaderWatch = LeaderWatch(context, links)
         log = NodeLog(cluster: cluster, me: context.me, shards: shards, options: settings.logOptions)
-        runs = RunStore(
+        runs = SortedRunStore(
             cluster: cluster, shards: shards.filter { !$0.isDirectory }, runRecords: settings.ledgerOptions.runRecords,
             options: settings.runOptions)
         scrubber = Scrubber(runs, period: settings.scrubPeriod, now: context.now)
@@ -163,7 +164,8 @@ final class Replicas: NodePart {
     }
 
     /// The connected nodes whose replicas an unsafe recovery has left out of the shard, and that have applied nothing
-    /// that it lost. They may have the last copy of old entries and runs: the longest log can be that of a learner.
+    /// that it lost. They may have the last copy of old entries and sorted runs: the longest log can be that of a
+    /// learner.
     func leftOutReplicas(of group: Group) -> [NodeID] {
         guard let loss = context.map.losses.last(where: { $0.shard == group.shard }) else { return [] }
         return links.peers.filter { peer in
@@ -172,6 +174,6 @@ final class Replicas: NodePart {
         }.map(\.node)
     }
 
-    /// The nodes from which old entries and runs may be fetched.
+    /// The nodes from which old entries and sorted runs may be fetched.
     func copySources(of group: Group) -> [NodeID] { reachableMembers(of: group) + leftOutReplicas(of: group) }
 }

@@ -120,9 +120,9 @@ extension Engine {
         return shard.ledger.lookup(id) { shard.runs($0).inspect($1, in: $2, files: files) }
     }
 
-    /// The runs of a shard that this node believes to be complete and undamaged.
-    package func soundRuns(of shard: ShardID) -> [RunName] {
-        RunKind.allCases.flatMap { replicas.runs.set($0, of: shard)?.soundNames ?? [] }
+    /// The sorted runs of a shard that this node believes to be complete and undamaged.
+    package func soundRuns(of shard: ShardID) -> [SortedRunName] {
+        SortedRunKind.allCases.flatMap { replicas.runs.set($0, of: shard)?.soundNames ?? [] }
     }
 
     /// Whether a shard has no index for the id's business day, and so cannot tell whether the id was used.

@@ -71,13 +71,13 @@ extension Engine {
             },
             Meter(
                 "suanpan_shard_failed_payments_total",
-                "Payments that failed by the network's fault: the leader refused them, or blamed their bank within "
+                "Payments that failed by the network's fault: the leader refused them, or their bank timed out within "
                     + "10 s of a delay in the shard. A retry counts again.",
                 by: ["shard", "cause"]
             ) { engine, page in
                 for shard in engine.replicas.groups.clearing {
                     page.add(shard.availability.refused, "\(shard.shard)", "refused")
-                    page.add(shard.availability.bankBlamed, "\(shard.shard)", "bankBlamed")
+                    page.add(shard.availability.bankTimeouts, "\(shard.shard)", "bankBlamed")
                 }
             },
 
@@ -138,27 +138,28 @@ extension Engine {
                 "The age of the newest backup that has told this node that it can be restored. Absent without one."
             ) { $0.backup?.ageSeconds },
 
-            // Runs
-            Meter("suanpan_run_page_reads_total", "Pages of runs read for look-ups.", \.metrics.pageReads),
+            // Sorted runs
+            Meter("suanpan_run_page_reads_total", "Pages of sorted runs read for look-ups.", \.metrics.pageReads),
             Meter("suanpan_facts_total", "Old slots and refund rows that this node has logged.", \.metrics.facts),
-            Meter("suanpan_damaged_runs_total", "Runs found damaged.", \.metrics.damagedRuns),
-            Meter("suanpan_run_fetched_bytes_total", "Bytes of runs fetched from peers.", \.metrics.fetchedRunBytes),
+            Meter("suanpan_damaged_runs_total", "Sorted runs found damaged.", \.metrics.damagedRuns),
+            Meter("suanpan_run_fetched_bytes_total", "Bytes of sorted runs from peers.", \.metrics.fetchedRunBytes),
             Meter(
                 "suanpan_ids_decided_twice_total", "Ids of which a merge has found two slots. It must be 0.",
                 \.metrics.idsDecidedTwice),
             .ofShard(
                 "suanpan_shard_missing_run_records",
-                "Ordinals whose runs this replica lacks or has found damaged: being fetched."
+                "Ordinals whose sorted runs this replica lacks or has found damaged: being fetched."
             ) { $1.clearing?.missingRunRecords },
             .ofShard(
                 "suanpan_shard_run_backlog",
-                "Runs of one level that wait for the disk; a memtable counts as 8. At 64, a leader refuses payments."
+                "Sorted runs of one level that wait for the disk; a memtable counts as 8. At 64, a leader refuses "
+                    + "payments."
             ) { $1.clearing?.runBacklog },
             .ofShard("suanpan_shard_runs", "Sound runs.") { $1.clearing.map { $0.idRuns.count + $0.refundRuns.count } },
-            .ofShard("suanpan_shard_run_bytes", "Bytes of runs on disk.") {
+            .ofShard("suanpan_shard_run_bytes", "Bytes of sorted runs on disk.") {
                 $1.clearing.map { $0.idRuns.diskBytes + $0.refundRuns.diskBytes }
             },
-            .ofShard("suanpan_shard_filter_bytes", "Memory of the runs' filters.") {
+            .ofShard("suanpan_shard_filter_bytes", "Memory of the sorted runs' filters.") {
                 $1.clearing.map { $0.idRuns.filterBytes + $0.refundRuns.filterBytes }
             },
             .ofShard("suanpan_shard_index_bytes", "Memory of the newest part of the index.") {

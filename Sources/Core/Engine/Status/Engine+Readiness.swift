@@ -14,9 +14,9 @@ extension Engine {
             if context.map.isDown(group.shard) { return nil }
             let name = "\(group.shard.isDirectory ? "" : "shard ")\(group.shard)"
             if let notVoting = notVoting(group.shard) { return "\(name): \(notVoting.why); do: \(notVoting.advice)" }
-            // If no peer has the runs, waiting would not help.
+            // If no peer has the sorted runs, waiting would not help.
             if missingRunRecords(of: group.shard) > 0, !replicas.peersWithAllRuns(of: group).isEmpty {
-                return "\(name): it is fetching runs; do: wait"
+                return "\(name): it is fetching sorted runs; do: wait"
             }
             if isBackfilling(group) { return "\(name): it is fetching old entries; do: wait" }
             if isInSync(group.shard) { return nil }
@@ -47,7 +47,7 @@ extension Engine {
     /// nodes that have both moved may know only each other's old address. They are no quorum if the third one stops.
     private var unmetMembers: [Peer] {
         links.peers.filter { peer in
-            peer.heardAt == nil && links.peers.contains { $0.notice?.links.contains(peer.node) ?? false }
+            peer.heardAt == nil && links.peers.contains { $0.heartbeat?.links.contains(peer.node) ?? false }
                 && replicas.groups.all.contains { $0.memberNodes.contains(peer.node) }
         }
     }

@@ -23,7 +23,7 @@ extension Engine {
         if let contradiction = replicas.contradiction(in: group) { return contradiction }
         if links.peers.count(where: \.hasOtherTopology) * 2 > links.peers.count {
             return NodeStatus.NotVoting(
-                "most nodes belong to another founding of the cluster", do: anew)
+                "most nodes are from another bootstrap of the cluster", do: anew)
         }
         if group.raft.awaitsRecovery, links.leaders[shard] == nil {
             return NodeStatus.NotVoting(
@@ -76,7 +76,7 @@ extension Engine {
 
     /// The peers that have another history than this node, or that run on two machines.
     package var splits: [NodeStatus.Split] {
-        links.peers.compactMap { $0.claimants.split(of: $0.node, from: context.map.lineage, now: now) }
+        links.peers.compactMap { $0.processes.split(of: $0.node, from: context.map.lineage, now: now) }
     }
 
     /// The current state hashes of all groups, to compare replicas. O(state).
@@ -203,7 +203,8 @@ extension Engine {
     /// The shared slots that clients have taken.
     package var clientCount: Int { links.clientLimits.used }
 
-    /// Number of ordinals whose runs this node's replica of a shard lacks or has found damaged. 0 = it has all runs.
+    /// Number of ordinals whose sorted runs this node's replica of a shard lacks or has found damaged. 0 = it has all
+    /// runs.
     package func missingRunRecords(of shard: ShardID) -> UInt64 {
         replicas.groups[shard]?.clearing?.missingRunRecords ?? 0
     }
@@ -231,7 +232,7 @@ extension Engine {
     package var scrubber: Scrubber { replicas.scrubber }
     package var freeBytes: UInt64? { replicas.freeBytes }
     package var forks: [ClusterMap.Fork] { replicas.forks }
-    package var backup: NodeStatus.Backup? { copies.backupSource.status }
+    package var backup: NodeStatus.Backup? { stateTransfer.backupSource.status }
     package var windows: WindowState { payments.windows }
     package func blockers(of shard: ShardID) -> [Blocker] { payments.blockers(of: shard) }
     package func isStalled(_ shard: ShardID) -> Bool { payments.isStalled(shard) }

@@ -8,7 +8,7 @@ package enum SectionType: UInt16, Sendable, CaseIterable {
     case directoryUpdate = 3
     case openDay = 4
     case closeDay = 5
-    case resume = 6
+    case reopen = 6
     // The types from 16 on are only in group 0, the directory.
     /// A `DirectoryChangeRequest`, which is applied completely or not at all.
     case directoryChange = 16
@@ -31,7 +31,7 @@ package enum EntryGroup: Hashable, Sendable {
 package enum Marker: Hashable, Sendable {
     case openDay(BusinessDay)
     case closeDay(BusinessDay)
-    case resume(ResumeReason)
+    case reopen(ReopenReason)
 }
 
 package enum EntrySection: Hashable, Sendable {
@@ -51,7 +51,7 @@ package enum EntrySection: Hashable, Sendable {
         case .creditBatch: self = .creditBatch(try CreditBatch(decoding: body, key: key))
         case .creditConfirmation: self = .creditConfirmation(try CreditConfirmation.decode(body))
         case .directoryUpdate: self = .directoryUpdate(try DirectoryUpdate.decode(body))
-        case .openDay, .closeDay, .resume: self = .marker(try Marker(type: type, body: body))
+        case .openDay, .closeDay, .reopen: self = .marker(try Marker(type: type, body: body))
         case .directoryChange: self = .directoryChange(try DirectoryChangeRequest.decode(body).changes)
         case .secret:
             let secret = try ClusterSecret.decode(body)
@@ -78,7 +78,7 @@ extension Marker {
         switch self {
         case .openDay: .openDay
         case .closeDay: .closeDay
-        case .resume: .resume
+        case .reopen: .reopen
         }
     }
 
@@ -86,7 +86,7 @@ extension Marker {
     func encode(into writer: inout WireWriter) {
         switch self {
         case .openDay(let day), .closeDay(let day): writer.u64(UInt64(day.rawValue))
-        case .resume(let reason): writer.u64(UInt64(reason.rawValue))
+        case .reopen(let reason): writer.u64(UInt64(reason.rawValue))
         }
     }
 
@@ -94,11 +94,11 @@ extension Marker {
         var reader = WireReader(body)
         let value = try reader.u64()
         try reader.expectEnd()
-        if type == .resume {
-            guard let reason = ResumeReason(rawValue: UInt8(clamping: value)) else {
-                throw .invalid(field: "reason to resume", value: value)
+        if type == .reopen {
+            guard let reason = ReopenReason(rawValue: UInt8(clamping: value)) else {
+                throw .invalid(field: "reason to reopen", value: value)
             }
-            self = .resume(reason)
+            self = .reopen(reason)
             return
         }
         guard let number = UInt16(exactly: value) else { throw .invalid(field: "business day", value: value) }

@@ -108,7 +108,7 @@ extension ShardLedger {
             return
         }
         switch marker {
-        case .resume(let reason): epochStarts[epochStarts.count - 1].resumed |= reason.rawValue
+        case .reopen(let reason): epochStarts[epochStarts.count - 1].reopened |= reason.rawValue
         case .openDay(let day):
             let ordinals = nextOrdinal..<Ordinal(Ordinal.count)
             days.append(Day(day, openedAt: appliedIndex, ordinals: ordinals, cells: options.ceilings, secret: secret))

@@ -72,7 +72,7 @@ extension ShardLedger {
         switch marker {
         case .openDay(let day): secret != .none && day > newestDay && days.count < Limits.maximumOpenDays
         case .closeDay(let day): days.contains { $0.day == day && $0.reservations == 0 }
-        case .resume: !epochStarts.isEmpty
+        case .reopen: !epochStarts.isEmpty
         }
     }
 

@@ -15,8 +15,8 @@ package struct EpochStart: WireStruct, Hashable {
     package var ledgerTime = WallTime.zero
     /// The open window of the epoch's first entry.
     package var window = WindowID.zero
-    /// The bits of each `ResumeReason` that was logged in the epoch.
-    var resumed: UInt8 = 0
+    /// The bits of each `ReopenReason` that was logged in the epoch.
+    var reopened: UInt8 = 0
 
     package static let blank = EpochStart()
 
@@ -25,7 +25,7 @@ package struct EpochStart: WireStruct, Hashable {
         try coder.field(&nextOrdinal)
         try coder.field(&ledgerTime)
         try coder.field(&window)
-        try coder.field(&resumed)
+        try coder.field(&reopened)
     }
 }
 
@@ -44,9 +44,9 @@ extension ShardLedger {
         return next
     }
 
-    /// The last epoch in which payments were resumed for this reason; 0 = they never were.
-    package func lastResumed(_ reason: ResumeReason) -> Epoch {
-        epochStarts.last { $0.resumed & reason.rawValue != 0 }?.epoch ?? .zero
+    /// The last epoch in which the shard was reopened for this reason; 0 = it never was.
+    package func lastReopened(_ reason: ReopenReason) -> Epoch {
+        epochStarts.last { $0.reopened & reason.rawValue != 0 }?.epoch ?? .zero
     }
 
     /// Called before anything of the entry is applied.

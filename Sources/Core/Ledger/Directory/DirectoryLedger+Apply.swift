@@ -28,7 +28,7 @@ extension DirectoryLedger {
         precondition(view.header.version >= clusterVersion, "the version never falls")
         clusterVersion = view.header.version
         if term.epoch > appliedTerm.epoch {
-            recallsAfter = lastKeptVersion
+            resyncsAfter = lastKeptVersion
             version = .start(of: term.epoch)
         }
         appliedIndex = index

@@ -55,7 +55,7 @@ extension DirectoryLedger {
         writer.id(appliedTerm)
         writer.id(lastLedgerTime)
         writer.id(version)
-        writer.u64(recallsAfter?.rawValue ?? .max)
+        writer.u64(resyncsAfter?.rawValue ?? .max)
         writer.u64(commandCount)
         writer.u64(appliedBytes)
         calendar.encode(into: &writer)
@@ -94,7 +94,7 @@ extension DirectoryLedger {
             let term: Term = try reader.id()
             let time: WallTime = try reader.id()
             let version: DirectoryVersion = try reader.id()
-            let recalls = try reader.u64()
+            let resyncs = try reader.u64()
             let commands = try reader.u64()
             let bytes = try reader.u64()
             self.init(
@@ -105,7 +105,7 @@ extension DirectoryLedger {
             appliedTerm = term
             lastLedgerTime = time
             self.version = version
-            recallsAfter = recalls == .max ? nil : DirectoryVersion(recalls)
+            resyncsAfter = resyncs == .max ? nil : DirectoryVersion(resyncs)
             commandCount = commands
             appliedBytes = bytes
             checkpointedBytes = bytes

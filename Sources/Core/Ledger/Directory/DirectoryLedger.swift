@@ -26,7 +26,7 @@ package final class DirectoryLedger {
     /// Version of the last change.
     package internal(set) var version = DirectoryVersion.zero
     /// From the first entry of an epoch until its `epochBegins`: the last version that the directory had before.
-    var recallsAfter: DirectoryVersion?
+    var resyncsAfter: DirectoryVersion?
     /// Number of all commands in the applied entries, including invalid commands.
     package internal(set) var commandCount: UInt64 = 0
     /// Which settlement window is open, and which one was settled last.

@@ -83,7 +83,7 @@ package final class Memtable {
     }
 
     /// The encoded slots or rows. No item is divided between two slabs.
-    package func items(_ kind: RunKind) -> [Slab] {
+    package func items(_ kind: SortedRunKind) -> [Slab] {
         guard kind == .refunds else { return openPart.count > 0 ? fullParts + [Slab(openPart)] : fullParts }
         let bytes = UnsafeRawBufferPointer(UnsafeBufferPointer(start: rows.base, count: rows.count))
         return stride(from: 0, to: bytes.count, by: Self.partBytes).map {

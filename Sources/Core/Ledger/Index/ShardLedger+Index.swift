@@ -7,7 +7,7 @@ package struct IndexHit: Hashable, Sendable {
 }
 
 /// Finds a key in the sorted runs that cover these ordinals; `nil` if they do not have it.
-package typealias RunFinder = (RunKind, IndexKey, Range<Ordinal>) -> IndexItem?
+package typealias SortedRunFinder = (SortedRunKind, IndexKey, Range<Ordinal>) -> IndexItem?
 
 // Where the slots and refund rows are (docs/internals/decisions/0034-runs.md):
 //
@@ -22,7 +22,7 @@ extension ShardLedger {
     package var border: Ordinal { memtables[0].from }
 
     /// The first ordinal whose slot or row somebody may still need.
-    package func firstKept(_ kind: RunKind) -> Ordinal {
+    package func firstKept(_ kind: SortedRunKind) -> Ordinal {
         switch kind {
         case .ids: min(closedDays.first?.ordinals.lowerBound ?? nextOrdinal, firstOfOpenDays)
         case .refunds: products.refunds.firstKept ?? nextOrdinal
@@ -30,7 +30,7 @@ extension ShardLedger {
     }
 
     /// The business days, ascending, for whose ids or refunds a look-up may need the sorted runs of these ordinals.
-    package func businessDays(needing kind: RunKind, in gaps: [Range<Ordinal>]) -> [BusinessDay] {
+    package func businessDays(needing kind: SortedRunKind, in gaps: [Range<Ordinal>]) -> [BusinessDay] {
         switch kind {
         case .ids:
             (closedDays + days).filter { day in gaps.contains { $0.overlaps(day.ordinals) } }.map(\.day).sorted()
@@ -73,7 +73,7 @@ extension ShardLedger {
     /// the day of the id.
     ///
     /// - Parameter isBlind: searches the sorted runs even if memory has the id, so that the time reveals nothing.
-    package func lookup(_ id: TransactionID, isBlind: Bool = false, in runs: RunFinder) -> IndexHit? {
+    package func lookup(_ id: TransactionID, isBlind: Bool = false, in runs: SortedRunFinder) -> IndexHit? {
         guard let day = keptDay(id.day) else { return nil }
         let key = fingerprint.key(id)
         let found = index.find(key)
@@ -82,7 +82,7 @@ extension ShardLedger {
         return IndexHit(ordinal: slot.ordinal, outcome: outcome)
     }
 
-    private func slot(_ key: IndexKey, of day: Day, in runs: RunFinder) -> IndexSlot? {
+    private func slot(_ key: IndexKey, of day: Day, in runs: SortedRunFinder) -> IndexSlot? {
         let first = day.ordinals.lowerBound
         let end = min(day.ordinals.upperBound, border)
         guard first < end, let item = runs(.ids, key, first..<end) else { return nil }
@@ -112,7 +112,7 @@ extension ShardLedger {
     /// them, because they write only at or above the horizon.
     ///
     /// - Precondition: the horizon is not below the ledger's, and not above the start of the open memtable.
-    package func facts(for records: UnsafeRawBufferPointer, horizon: Ordinal, in runs: RunFinder) -> [Fact] {
+    package func facts(for records: UnsafeRawBufferPointer, horizon: Ordinal, in runs: SortedRunFinder) -> [Fact] {
         guard horizon > .zero, let base = records.baseAddress else { return [] }
         var facts: [Fact] = []
         // The day of the last record. It has no ceilings here if it is not open, or has no slot below the horizon.
@@ -147,7 +147,7 @@ extension ShardLedger {
         return day.ceilings.cells
     }
 
-    private func finalSlot(of id: TransactionID, below horizon: Ordinal, in runs: RunFinder) -> IndexItem? {
+    private func finalSlot(of id: TransactionID, below horizon: Ordinal, in runs: SortedRunFinder) -> IndexItem? {
         let key = fingerprint.key(id)
         guard let slot = index.find(key) ?? keptDay(id.day).flatMap({ slot(key, of: $0, in: runs) }),
             slot.isFinal(below: horizon.rawValue)

@@ -178,7 +178,7 @@ extension ShardLedger {
     }
 
     /// The row of a refund, if apply would not find it in an entry with this horizon.
-    func row(of refund: Instruction, below horizon: Ordinal, in runs: RunFinder) -> IndexItem? {
+    func row(of refund: Instruction, below horizon: Ordinal, in runs: SortedRunFinder) -> IndexItem? {
         let subject = RefundSums.Subject(refund)
         guard let first = products.refunds.firstOrdinal(of: subject.day), first < horizon,
             products.refunds.held[subject] == nil

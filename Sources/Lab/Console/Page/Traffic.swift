@@ -74,7 +74,7 @@ struct Traffic: Sendable {
         }
         let time = max(0, 1 - lost.reduce(0, +) / seconds / Double(status.shards.count))
         let failed = polls.reduce(into: [Availability.Cause: Double]()) { $0.merge($1.failed, uniquingKeysWith: +) }
-        let served = max(polls.flatMap(\.decisions.values).reduce(0, +) - failed[.bankBlamed, default: 0], 0)
+        let served = max(polls.flatMap(\.decisions.values).reduce(0, +) - failed[.bankTimeout, default: 0], 0)
         let payments = Availability(served: UInt64(served), unserved: failed.mapValues { UInt64($0) })
         let https = 1 - polls.filter(\.gateways.areAllDown).map(\.seconds).reduce(0, +) / seconds
         return (min(time, https, payments.share ?? 1), time, https, payments)

@@ -65,7 +65,7 @@ extension Evaluation {
                     "only \(Int(worst.servedPerSecond).grouped) TPS were served in the 3 s before "
                         + "\(Fixed(worst.end, 1)) s; the limit is \(Int(wanted(worst)).grouped)")
             }
-            let failed = run.load.availability.unserved.filter { [.unknown, .bankBlamed].contains($0.key) }
+            let failed = run.load.availability.unserved.filter { [.unknown, .bankTimeout].contains($0.key) }
             if let causes = Availability(unserved: failed).causes { texts.append("payments failed: \(causes)") }
             let healed = max(run.faults.compactMap(\.end).max() ?? 0, until ?? 0)
             let p99 = tenths.filter { $0.end > healed + 5 && $0.end <= healed + 6 }.map(\.p99Ms).median ?? 0

@@ -183,7 +183,7 @@ actor GatewayLoad {
         async let twin = number % 7 == 0 ? submit(payment, at: number + 1) : nil
         let outcome = try await submit(payment, at: number)
         timings[number].end = Clocks.monotonic()
-        if let outcome { timings[number].cause = outcome.blamesBank ? .bankBlamed : nil }
+        if let outcome { timings[number].cause = outcome.blamesBank ? .bankTimeout : nil }
         _ = try await twin
         if outcome == .accepted, number % 11 == 0 {
             let fields = #""original":"\#(payment.id)","originalAmount":"\#(amount)""#

@@ -112,12 +112,12 @@ package struct Experiment: Sendable {
         guard !testbed.isOwn, !testbed.isElsewhere else { return }
         guard scenario.banks != .instant, scenario.windows == nil, scenario.gateways == nil else {
             throw Failure.configuration(
-                "'banks: instant', 'windows' and 'gateways' would change the cluster in \(workspace.root) for good: "
+                "'banks: instant', 'windows' and 'gateways' would permanently change the cluster in \(workspace.root): "
                     + "give the scenario a 'cluster' of its own")
         }
         if let step = scenario.steps.first(where: { $0.fault.kind.part == .map }) {
             throw Failure.configuration(
-                "'\(step.fault.kind.name)' would change the cluster in \(workspace.root) for good: give the "
+                "'\(step.fault.kind.name)' would permanently change the cluster in \(workspace.root): give the "
                     + "scenario a 'cluster' of its own")
         }
         guard try scenario.traps == nil || workspace.state().allowFaults else {

@@ -50,8 +50,8 @@ extension Scenario {
     /// Why no choice of its faults can run there.
     private var obstacleElsewhere: String? {
         if traps != nil { return "its traps for a program need a gateway that the run starts itself" }
-        if gateways != nil { return "'gateways' would add participants for good" }
-        if cluster == nil, windows != nil { return "'windows' would change the schedule for good" }
+        if gateways != nil { return "'gateways' would add participants permanently" }
+        if cluster == nil, windows != nil { return "'windows' would change the schedule permanently" }
         let keys = [
             ("latency", cluster?.latency != nil), ("cpus", cluster?.cpus != nil), ("program", cluster?.program != nil),
             ("stored", load.stored != nil),
@@ -61,7 +61,7 @@ extension Scenario {
 
     private func obstacle(to fault: Fault, in status: ClusterStatus) -> String? {
         let kind = fault.kind
-        if kind.part == .map { return "'\(kind.name)' would change it for good" }
+        if kind.part == .map { return "'\(kind.name)' would change it permanently" }
         if kind.needsNodesHere {
             let owner = kind == .centralBank ? "settlement agent" : kind.needsGateways ? "gateways" : "nodes' machines"
             return "'\(kind.name)' needs control of the \(owner)"

@@ -21,7 +21,7 @@ extension Scenario {
             guard steps.contains(where: { $0.fault.kind == kind }) else {
                 throw refusal(name, "the scenario has no such fault", "add one to 'faults'")
             }
-            if mayStop { throw refusal(name, "shards may stop for good", "remove 'may-stop'") }
+            if mayStop { throw refusal(name, "shards may stop permanently", "remove 'may-stop'") }
             if kind.needsGateways, gateways == nil {
                 throw refusal(name, "no load uses a gateway", "add 'gateways: {count: 1, rate: 20}'")
             }

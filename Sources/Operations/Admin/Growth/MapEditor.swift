@@ -152,7 +152,7 @@ package struct MapEditor: Sendable {
     private func requireEmpty(_ node: TopologyNode, isStarting: Bool) async throws {
         let probe = try NodeProbe(workspace)
         var reason = ""
-        let reply = try await poll(for: isStarting ? .startTimeout : .seconds(2)) { () -> FoundReply? in
+        let reply = try await poll(for: isStarting ? .startTimeout : .seconds(2)) { () -> BootstrapReply? in
             do throws(Failure) {
                 return try await probe.inspect(node)
             } catch {

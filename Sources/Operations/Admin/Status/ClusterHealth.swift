@@ -130,7 +130,8 @@ extension ClusterStatus {
         }
         for node in accepted where !fetchingRuns(node).isEmpty {
             let shards = ShardList(fetchingRuns(node))
-            reasons.append("node \(node.id) lacks runs or old entries of \(shards.named), and fetches them: wait")
+            reasons.append(
+                "node \(node.id) lacks sorted runs or old entries of \(shards.named), and fetches them: wait")
         }
         reasons += creditReasons + blockerReasons
         if !stalled.isEmpty, reasons.isEmpty {

@@ -337,7 +337,7 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
 
     /// The shards with a leader in which the replica of a running node is not in sync. A replica is in sync if it keeps
     /// up with applying what the leader commits, if its node's disk lags by no more entries than a leader sends at a
-    /// time, and if it fetches no runs.
+    /// time, and if it fetches no sorted runs.
     package func shards(behindOn node: Node) -> [ShardID] {
         guard node.state == .running else { return [] }
         let own = groups.filter { $0.leader != nil && $0.replicas.contains(node.id) }.map(\.id)
@@ -351,7 +351,7 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
         shards.filter { node.lacksRuns?.contains($0.id) == true && !wholeReplicas(of: $0).isEmpty }.map(\.id)
     }
 
-    /// The shards of which other nodes lack runs that only these nodes can send.
+    /// The shards of which other nodes lack sorted runs that only these nodes can send.
     package func shards(wholeOnlyOn ids: [NodeID]) -> [ShardID] {
         let fetching = Set(nodes.filter { !ids.contains($0.id) }.flatMap(fetchingRuns))
         return shards.filter { fetching.contains($0.id) && wholeReplicas(of: $0).allSatisfy(ids.contains) }

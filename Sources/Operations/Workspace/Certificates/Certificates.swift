@@ -98,7 +98,7 @@ extension Certificates {
         guard canIssue else {
             throw .configuration(
                 "\(key("ca")) is missing, and without it nobody can issue or revoke certificates. Use the workspace in "
-                    + "which the cluster was made, or bring the file back. If it is lost for good, "
+                    + "which the cluster was made, or bring the file back. If it is permanently lost, "
                     + "'\(replacement)' makes another authority")
         }
         return try issuer(key: "ca")

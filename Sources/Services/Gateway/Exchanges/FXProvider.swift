@@ -64,7 +64,7 @@ final class FXProvider: Sendable {
     /// `nil` = another gateway runs the provider.
     private init?(_ owner: Exchanges, _ settings: ExchangeSettings) async throws {
         let claimed = try await NIOThreadPool.singleton.runIfActive {
-            try ExchangeFile.claim(settings.file).map(Worker.init)
+            try ExchangeFile.acquire(settings.file).map(Worker.init)
         }
         guard let claimed else { return nil }
         var currencies: [ParticipantID: UInt16] = [:]

@@ -49,7 +49,7 @@ final class BackupFolder: NumberedFiles {
     private(set) var pieces: [Mark: Piece] = [:]
     private var logFiles: [String] = []
     private var known: Set<String> = []
-    private let founding: UInt64
+    private let bootstrapID: UInt64
     private let findings: Findings
 
     /// Reads the newest map. Returns `nil` and adds a finding if there is none.
@@ -60,7 +60,7 @@ final class BackupFolder: NumberedFiles {
         }
         var newest: MapBytes?
         for name in names where Self.has("map", name) {
-            Self.read("\(path)/\(name)", of: newest.map { ($0.cluster, $0.founding) }, findings) {
+            Self.read("\(path)/\(name)", of: newest.map { ($0.cluster, $0.bootstrapID) }, findings) {
                 (head, _) throws(DecodeError) in newest = try MapBytes(head)
             }
         }
@@ -73,7 +73,7 @@ final class BackupFolder: NumberedFiles {
             return nil
         }
         topology = newest.topology
-        founding = newest.founding
+        bootstrapID = newest.bootstrapID
         self.findings = findings
         files = NodeReader(node: NodeID(0), directory: path, cluster: newest.cluster, shardCount: 0, findings: findings)
     }
@@ -102,7 +102,7 @@ final class BackupFolder: NumberedFiles {
     /// Reads the log files that the scrub has replaced. Only they have their pieces of abandoned histories.
     func readSetAside() {
         for name in files.names() ?? [] where name.hasPrefix("log-") && name.hasSuffix(".damaged") {
-            Self.read("\(files.directory)/\(name)", of: (topology.cluster, founding), findings) {
+            Self.read("\(files.directory)/\(name)", of: (topology.cluster, bootstrapID), findings) {
                 (head, end) throws(DecodeError) in
                 var reader = ByteReader(head)
                 try addLog(name, &reader, from: end)
@@ -116,7 +116,7 @@ final class BackupFolder: NumberedFiles {
         let newest = files.names()?.last { Self.has("log", $0) } ?? ""
         for name in files.names() ?? [] where Self.has("log", name) && name <= newest || Self.has("base", name) {
             guard known.insert(name).inserted else { continue }
-            Self.read("\(files.directory)/\(name)", of: (topology.cluster, founding), findings) {
+            Self.read("\(files.directory)/\(name)", of: (topology.cluster, bootstrapID), findings) {
                 (head, end) throws(DecodeError) in
                 var reader = ByteReader(head)
                 if Self.has("log", name) { try addLog(name, &reader, from: end) } else { try addBase(name, &reader) }
@@ -170,7 +170,7 @@ final class BackupFolder: NumberedFiles {
 
     /// Checks an envelope, and calls `body` with its head and its end. A file that was pruned meanwhile is left out.
     private static func read(
-        _ path: String, of owner: (ClusterID, founding: UInt64)?, _ findings: Findings,
+        _ path: String, of owner: (ClusterID, bootstrapID: UInt64)?, _ findings: Findings,
         _ body: (UnsafeRawBufferPointer, Int) throws(DecodeError) -> Void
     ) {
         guard let file = DataFile(path) else {
@@ -184,7 +184,7 @@ final class BackupFolder: NumberedFiles {
             else { return findings.problem("\(path) is damaged: take it from a copy") }
             if let error = bytes.fileVersion.error(in: path) { return findings.unchecked("\(error)") }
             if let owner, owner != (bytes.cluster(16), bytes.little(32, UInt64.self)) {
-                return findings.problem("\(path) belongs to another cluster, or to another founding: move it away")
+                return findings.problem("\(path) is from another cluster, or from another bootstrap: move it away")
             }
             do throws(DecodeError) { try body(bytes.slice(40, length), bytes.count) } catch {
                 findings.problem("\(path): its checksum is right, but it cannot be decoded: \(error)")

@@ -3,7 +3,7 @@ import SuanpanClearingModel
 /// What the audit needs of a cluster map (docs/reference/protocol.md, "The map").
 struct MapBytes {
     var number: UInt64
-    var founding: UInt64
+    var bootstrapID: UInt64
     var requiredVersion: ClusterVersion
     /// The topology without its nodes. It has the first placements, because they give the directory its room for
     /// participants.
@@ -31,7 +31,7 @@ struct MapBytes {
             return ShardPlacement(shard: ShardID(shard), nodes: nodes)
         }
         number = try reader.take()
-        founding = try reader.take()
+        bootstrapID = try reader.take()
         requiredVersion = ClusterVersion(try reader.take())
         _ = try reader.take(14, "the settings of the map")
         let cluster = try reader.take(16, "a cluster id").cluster(0)

@@ -44,7 +44,7 @@ package struct ReportedState: Sendable {
 ///          (group 0)                       │         books: debits = credits + in flight?
 ///                                          ├───────► WindowBook: positions sum to 0? settled as reported?
 ///                                      OutcomeStore ◄─┬─ JournalCheck: every acknowledged decision
-///                                                     ├─ RunCheck: the runs of all nodes
+///                                                     ├─ SortedRunCheck: the runs of all nodes
 ///                                                     ├─ NotificationCheck: the notifications
 ///                                                     └─ products: what only all shards together can show
 /// ```
@@ -144,12 +144,13 @@ package enum Auditor {
         var bytes = 0
         for shard in replay.shards where scope.includes(shard.log.shard) {
             guard let model = shard.model else { continue }
-            let check = RunCheck(model, isBackup: replay.isBackup, findings: findings)
+            let check = SortedRunCheck(model, isBackup: replay.isBackup, findings: findings)
             check.run(shard.log.runs, isPartial: scope.day != nil) { size, done in
                 bytes += size
                 guard bytes >> 28 != (bytes - size) >> 28 else { return }
                 progress(
-                    "checked \(bytes >> 20) MiB of runs", (Double(model.shard - 1) + done) / Double(model.shardCount))
+                    "checked \(bytes >> 20) MiB of sorted runs",
+                    (Double(model.shard - 1) + done) / Double(model.shardCount))
             }
             if let day = scope.day { describe(day, in: shard, model, findings) }
         }
@@ -189,7 +190,7 @@ package enum Auditor {
         }
         var parts = shard.start > 0 ? ["the entries up to \(shard.start)"] : []
         if shard.index < shard.log.through { parts.append("the entries after \(shard.index)") }
-        parts.append("the runs that this day does not need")
+        parts.append("the sorted runs that this day does not need")
         findings.report.leftOut.append("\(shard.log.name): " + parts.joined(separator: "; "))
     }
 

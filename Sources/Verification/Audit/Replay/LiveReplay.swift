@@ -231,11 +231,11 @@ package final class LiveReplay {
         model(shard).difference(fromState: state)
     }
 
-    /// Compares the bytes of a run file with the model, as far as the model has applied its ordinals. Returns the
+    /// Compares the bytes of a sorted run with the model, as far as the model has applied its ordinals. Returns the
     /// difference; `nil` if there is none. Damaged blocks and other files are left out.
     package func fault(inRun bytes: UnsafeRawBufferPointer, named name: String) -> String? {
-        guard let run = RunName(name), models.indices.contains(run.shard - 1) else { return nil }
-        let size = RunName.blockBytes
+        guard let run = SortedRunName(name), models.indices.contains(run.shard - 1) else { return nil }
+        let size = SortedRunName.blockBytes
         return models[run.shard - 1].compare(
             run, bytes: bytes.count, read: { ($0 + 1) * size <= bytes.count ? bytes.slice($0 * size, size) : nil }
         ).fault

@@ -9,7 +9,7 @@ final class DirectoryModel {
     /// The last version of each earlier epoch that the replay has seen.
     private var ends: [Epoch: UInt64] = [:]
     /// From the first entry of an epoch until its `epochBegins`.
-    private var isRecalling = false
+    private var isResyncing = false
     private var epoch: Epoch { DirectoryVersion(version).epoch }
     /// The version of the state from which the replay started.
     private var restoredVersion: UInt64 = 0
@@ -71,7 +71,7 @@ final class DirectoryModel {
         if term.epoch > epoch {
             ends[epoch] = version
             version = DirectoryVersion.start(of: term.epoch).rawValue
-            isRecalling = true
+            isResyncing = true
             windows.announce(epoch)
         }
         for (type, body) in head.sections {
@@ -98,8 +98,8 @@ final class DirectoryModel {
         let rows = try reader.count("rows of blocks", atMost: Limits.maximumBlocks)
         try reader.end("the beginning of an epoch")
         guard known.isPossible else { throw DecodeError("an epoch with windows \(known.open) and \(known.settled)") }
-        guard isRecalling else { return }
-        isRecalling = false
+        guard isResyncing else { return }
+        isResyncing = false
         windows.begin(epoch, known)
         version += 1
         if secret == .none, shared != .none {
@@ -133,7 +133,7 @@ final class DirectoryModel {
     /// A map says where replicas belong, and no outcome depends on that. But some of its parts must never change.
     private func apply(_ new: MapBytes, index: UInt64) {
         let old = map ?? new
-        if new.cluster != cluster || new.founding != old.founding || new.firstPlacements != old.firstPlacements {
+        if new.cluster != cluster || new.bootstrapID != old.bootstrapID || new.firstPlacements != old.firstPlacements {
             findings.problem("directory, entry \(index): map \(new.number) has changed what must never change")
         }
         if new.number > map?.number ?? 1 { map = new }
@@ -366,7 +366,7 @@ final class DirectoryModel {
         try reader.stateHead(shard: 0, shardCount: 0, cluster: cluster)
         _ = try reader.take(24, "a directory's place")
         let newest: UInt64 = try reader.take()
-        isRecalling = try reader.take(UInt64.self) != .max
+        isResyncing = try reader.take(UInt64.self) != .max
         _ = try reader.take(16, "a directory's counts")
         let calendar = try reader.calendar()
         secret = try reader.secret()

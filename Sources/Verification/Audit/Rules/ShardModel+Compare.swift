@@ -75,7 +75,7 @@ extension ShardModel {
         }
         if other.secret != secret { return "its secret is different" }
         compare("the position in the directory") { [$0.directoryCursor, $0.directoryVersion, $0.newestVersion] }
-        compare("the reasons to resume payments") { $0.epochStarts.map(\.resumeReasons) }
+        compare("the reasons to reopen the shard") { $0.epochStarts.map(\.reopenReasons) }
         compare("the starts of the epochs") {
             $0.epochStarts.map {
                 [UInt64($0.epoch.rawValue), $0.nextOrdinal, $0.ledgerTime, UInt64($0.window.rawValue)]

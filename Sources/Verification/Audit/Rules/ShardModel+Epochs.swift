@@ -11,13 +11,13 @@ struct EpochStart {
     var ledgerTime: UInt64
     /// The open window of the epoch's first entry.
     var window: WindowID
-    /// The bits of the `resume` sections of the epoch.
-    var resumeReasons: UInt8 = 0
+    /// The bits of the `reopen` sections of the epoch.
+    var reopenReasons: UInt8 = 0
 
     // No state has the other fields. For an epoch that began before the replay, they are only bounds.
 
     /// The ledger time of the epoch's first entry.
-    var resumedAt: UInt64
+    var continuedAt: UInt64
     var firstUnsettled: WindowID
     /// What the totals of the other shards have added and taken back, by currency.
     var corrected: [UInt16: WindowTotals] = [:]
@@ -32,7 +32,7 @@ extension ShardModel {
         epochStarts.append(
             EpochStart(
                 epoch: epoch, nextOrdinal: nextOrdinal, ledgerTime: ledgerTime, window: head.windows.open,
-                resumedAt: head.ledgerTime, firstUnsettled: settledThrough.next))
+                continuedAt: head.ledgerTime, firstUnsettled: settledThrough.next))
         directory.windows.announce(epoch)
         let start = StreamCursor(number: BatchNumber.start(of: epoch).rawValue)
         for other in 1...shardCount where other != shard {
@@ -53,7 +53,7 @@ extension ShardModel {
         epochStarts.first { start in
             // The kept log may end with entries of a deposed leader, which are later than the lost ones.
             let loss = directory.map?.losses.first { $0.shard == shard && $0.epoch == start.epoch }
-            return min(start.ledgerTime, loss?.certainAt ?? .max) < time && time < start.resumedAt
+            return min(start.ledgerTime, loss?.certainAt ?? .max) < time && time < start.continuedAt
         }?.epoch
     }
 

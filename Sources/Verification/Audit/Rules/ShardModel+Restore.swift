@@ -63,7 +63,7 @@ extension ShardModel {
             epochStarts.append(
                 EpochStart(
                     epoch: Epoch(try reader.take()), nextOrdinal: try reader.take(), ledgerTime: try reader.take(),
-                    window: try reader.window(), resumeReasons: try reader.take(), resumedAt: ledgerTime,
+                    window: try reader.window(), reopenReasons: try reader.take(), continuedAt: ledgerTime,
                     firstUnsettled: WindowID(1)))
         }
         guard epoch == Term(term).epoch else { throw DecodeError("epoch \(epoch) in term \(Term(term))") }

@@ -15,9 +15,9 @@ extension ShardModel {
         case 6:
             var reader = ByteReader(body)
             let reason: UInt64 = try reader.take()
-            try reader.end("a reason to resume")
-            guard reason == 1 || reason == 2 else { throw DecodeError("reason \(reason) to resume") }
-            if let last = epochStarts.indices.last { epochStarts[last].resumeReasons |= UInt8(reason) }
+            try reader.end("a reason to reopen")
+            guard reason == 1 || reason == 2 else { throw DecodeError("reason \(reason) to reopen") }
+            if let last = epochStarts.indices.last { epochStarts[last].reopenReasons |= UInt8(reason) }
         default: throw DecodeError("a section of type \(type) in a clearing shard's log")
         }
     }

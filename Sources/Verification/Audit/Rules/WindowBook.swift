@@ -133,7 +133,7 @@ final class WindowBook {
     }
 
     /// Says which shard uses windows that the directory has not decided; `nil` if none does, or if the directory has
-    /// yet to recall them.
+    /// yet to resync them.
     var fault: String? {
         guard announced <= epoch, received.state.open > state.open || received.state.settled > state.settled else {
             return nil

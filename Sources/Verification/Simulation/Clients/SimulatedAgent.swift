@@ -220,7 +220,7 @@ extension SettlementAgent.Step {
         case .report(let request): .report(request)
         case .change(let changes): .change(changes)
         case .position(let participant): .position(participant)
-        case .resume(let request): .operate(request)
+        case .reopen(let request): .operate(request)
         case .book, .visit, .submit: nil
         }
     }

@@ -32,7 +32,7 @@ extension SimulatedClient {
                 // A payment that needs authorisation may end without anybody's fault.
                 if world.isHealing, role == .payer, !instruction.needsAuthorisation,
                     instruction.kind != .bill, instruction.kind != .claim, instruction.kind != .inquiry,
-                    world.checker.refusedForGood.attempts(instruction.id) == 1
+                    world.checker.refusalIsFinal.attempts(instruction.id) == 1
                 {
                     world.newWork.sent(to: world.topology.slots.route(instruction.id))
                 }
@@ -126,7 +126,7 @@ extension SimulatedClient {
             bank!.learned(completion.result, of: instruction, at: world.now)
         } else if agent != nil {
             agent!.learned(completion.result, of: instruction, token: intent.token, at: world.now, on: world.day)
-        } else if hostile == nil, !resumeScan(intent.token, in: world, { $0.submitted(completion.result) }) {
+        } else if hostile == nil, !continueScan(intent.token, in: world, { $0.submitted(completion.result) }) {
             workload.learned(completion.result, of: instruction, at: world.now)
         }
     }
@@ -155,7 +155,7 @@ extension SimulatedClient {
             }
         default: break
         }
-        resumeScan(intent.token, in: world) {
+        continueScan(intent.token, in: world) {
             if let reply = call.result.reply(as: FetchReply.self) { $0.fetched(reply) }
         }
         if agent != nil { agentEnded(intent, call.result, in: world) }

@@ -3,10 +3,10 @@ import SuanpanClientCore
 import SuanpanGrowth
 import SuanpanWire
 
-/// The operator who founds the cluster and edits its map. It has one request under way at a time.
+/// The operator who bootstraps the cluster and edits its map. It has one request under way at a time.
 struct SimulatedMapEditor {
-    /// The number of every simulated founding.
-    static let foundingNumber: UInt64 = 0xF0_0D
+    /// The id of every simulated bootstrap.
+    static let bootstrapID: UInt64 = 0xF0_0D
 
     struct Edit {
         var edit: MapEdit
@@ -16,15 +16,15 @@ struct SimulatedMapEditor {
         var refusalsLeft: Int
     }
 
-    /// `nil` when the cluster is founded.
-    var founding: Founding?
+    /// `nil` when the cluster is bootstrapped.
+    var bootstrap: ClusterBootstrap?
     var edits: [Edit] = []
     /// The token of the request that waits for its reply.
     var token: UInt64?
     var random: SeededRandom
 
     init(_ topology: ClusterTopology, _ parameters: WorldParameters) {
-        founding = Founding(topology, number: Self.foundingNumber)
+        bootstrap = ClusterBootstrap(topology, number: Self.bootstrapID)
         random = parameters.draws.stream("map editor")
         if let seconds = parameters.deadAfterSeconds { append(.deadAfter(seconds: seconds)) }
     }
@@ -41,26 +41,28 @@ struct SimulatedMapEditor {
 
 extension World {
     /// Takes the next step of `cluster init`.
-    func continueFounding() {
-        guard let founding = mapEditor.founding else { return }
-        switch founding.step {
+    func continueBootstrap() {
+        guard let bootstrap = mapEditor.bootstrap else { return }
+        switch bootstrap.step {
         case .send(let request):
             mapEditor.token = order(request)
-            if parameters.interruptsFounding, request.step != .inspect { interruptFounding(at: machine(request.node)) }
-        case .done: mapEditor.founding = nil
+            if parameters.interruptsBootstrap, request.step != .inspect {
+                interruptBootstrap(at: machine(request.node))
+            }
+        case .done: mapEditor.bootstrap = nil
         case .refused(let why):
-            // A founding that was interrupted after its last step finds that the cluster exists.
-            mapEditor.founding = nil
-            if !parameters.interruptsFounding { fail("SetUp", "a new cluster can be founded", why) }
+            // A bootstrap that was interrupted after its last step finds that the cluster exists.
+            mapEditor.bootstrap = nil
+            if !parameters.interruptsBootstrap { fail("SetUp", "a new cluster can be bootstrapped", why) }
         }
     }
 
     /// The command ends and is started again, or the node crashes in the middle of its step.
-    private func interruptFounding(at machine: Machine) {
+    private func interruptBootstrap(at machine: Machine) {
         switch mapEditor.random.below(2 * UInt64(parameters.nodes) + 4) {
         case 0:
-            mapEditor.founding = Founding(topology, number: SimulatedMapEditor.foundingNumber)
-            trace.add(.fault, at: now, node: machine.position, 0, "founding interrupted")
+            mapEditor.bootstrap = ClusterBootstrap(topology, number: SimulatedMapEditor.bootstrapID)
+            trace.add(.fault, at: now, node: machine.position, 0, "bootstrap interrupted")
         case 1, 2: machine.crash = (mapEditor.random.pick([.write, .sync, .checkpoint, .output]), 1, true, 20_000)
         default: break
         }
@@ -74,9 +76,9 @@ extension World {
 
     func editorCallEnded(_ result: CallResult) {
         mapEditor.token = nil
-        if mapEditor.founding != nil {
-            if let reply = result.reply(as: FoundReply.self) { mapEditor.founding?.heard(reply) }
-            return continueFounding()
+        if mapEditor.bootstrap != nil {
+            if let reply = result.reply(as: BootstrapReply.self) { mapEditor.bootstrap?.heard(reply) }
+            return continueBootstrap()
         }
         guard let first = mapEditor.edits.first else { return }
         if let census = result.reply(as: Census.self) {

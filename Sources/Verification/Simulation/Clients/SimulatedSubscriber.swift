@@ -123,7 +123,7 @@ extension SimulatedClient {
     func received(_ feedEvent: FeedEvent, in world: World) {
         switch feedEvent {
         case .refused(let refusal):
-            world.fail("SubscriberIsWelcome", "no node refuses a correct subscriber for good", refusal.message)
+            world.fail("SubscriberIsWelcome", "no node refuses a correct subscriber permanently", refusal.message)
         case .received(let part):
             let shard = part.shard
             let before = listener!.books
@@ -136,7 +136,7 @@ extension SimulatedClient {
                     part.lines, of: shard, to: interest, from: before.cursor[shard], next: part.next,
                     isExpired: part.isExpired)
             } else {
-                world.checker.resumed(
+                world.checker.resubscribed(
                     after: part, with: listener!.lines(of: shard), interest, hasGaps: listener!.books.hasGaps)
             }
         }

@@ -333,7 +333,7 @@ struct SimulatedWorkload {
         case .expired, .refused(.chooseAnotherSequence), .refused(.unavailableForGood): settled(instruction.id)
         case .unknown: unresolved.append(instruction)
         // After a temporary refusal the client either tries again, or relies on the refusal and pays in another way
-        // (`RefusedForGood`).
+        // (`RefusalIsFinal`).
         case .refused(let code):
             if code.isTransient, isSettling || random.oneIn(2) { unresolved.append(instruction) }
         }

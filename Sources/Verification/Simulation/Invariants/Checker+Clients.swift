@@ -6,7 +6,7 @@ extension Checker {
     /// A client sends an instruction. This includes altered payments and ids of other clients.
     package func sent(_ instruction: Instruction) {
         realTimeOrder.sent(instruction.id, to: topology.slots.route(instruction.id))
-        refusedForGood.sent(instruction.id)
+        refusalIsFinal.sent(instruction.id)
         timeoutsRun.sent(instruction.id, at: now)
     }
 
@@ -14,7 +14,7 @@ extension Checker {
     package func refused(_ instruction: Instruction) {
         let shard = topology.slots.route(instruction.id)
         guard violation == nil, !isOutdated(shard) else { return }
-        report(RefusedForGood.self, refusedForGood.refused(instruction.id, shard, replay))
+        report(RefusalIsFinal.self, refusalIsFinal.refused(instruction.id, shard, replay))
     }
 
     /// A client has learned that the records of the id's day are deleted.

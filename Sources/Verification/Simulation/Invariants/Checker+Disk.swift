@@ -52,10 +52,10 @@ extension Checker {
         if case .run(let name) = to, let track = track(node), !isAstray(track, in: name.shard),
             let bytes = track.files.disk.contents(to)
         {
-            if !equalRuns.isKnown(name) {
+            if !equalSortedRuns.isKnown(name) {
                 report(LedgerModel.self, ledgerModel.wrote(to, bytes, by: track.replica, replay))
             }
-            report(EqualRuns.self, equalRuns.wrote(name, bytes, by: track.replica))
+            report(EqualSortedRuns.self, equalSortedRuns.wrote(name, bytes, by: track.replica))
         }
     }
 

@@ -84,7 +84,7 @@ package final class Checker {
     var positionLimits = PositionLimits()
     var creditStreamOrder: CreditStreamOrder
     var acknowledgedOutcomes = AcknowledgedOutcomes()
-    var refusedForGood = RefusedForGood()
+    var refusalIsFinal = RefusalIsFinal()
     var servedDuringFaults = ServedDuringFaults()
     var realTimeOrder: RealTimeOrder
     var timeoutsRun = TimeoutsRun()
@@ -102,8 +102,8 @@ package final class Checker {
     var rightsAtAcceptance = RightsAtAcceptance()
     var identifiersStay = IdentifiersStay()
     var blocksHold = BlocksHold()
-    var equalRuns = EqualRuns()
-    var runsComplete = RunsComplete()
+    var equalSortedRuns = EqualSortedRuns()
+    var sortedRunsComplete = SortedRunsComplete()
     var keptEntries = KeptEntries()
     var mapConverges = MapConverges()
     var oneHistory: OneHistory
@@ -128,7 +128,7 @@ package final class Checker {
         references = Array(repeating: ReferenceLog(), count: count)
         reports = ReportTable(shards: topology.shardCount)
         tracks = Array(repeating: nil, count: Int(topology.nodes.map(\.id.rawValue).max() ?? 0) + 1)
-        map = ClusterMap(topology, founding: 0)
+        map = ClusterMap(topology, bootstrapID: 0)
         members = topology.placements.map { placement in
             Membership(voters: placement.nodes.map { ReplicaID(node: $0, incarnation: .first) })
         }
@@ -144,11 +144,12 @@ package final class Checker {
             electionSafety, electedByQuorum, leaderAppendOnly, logMatching, leaderCompleteness, membershipAfterCommit,
             stateMachineSafety, committedOnQuorum, commitsOwnTerm, membershipSteps, committedNeverChanges, indexOrder,
             nothingGoesBack, voteOnce, durableRecords, keptOverRestarts, repairCompletes, recoveryHasCause, equalStates,
-            ledgerModel, creditConservation, positionLimits, creditStreamOrder, acknowledgedOutcomes, refusedForGood,
+            ledgerModel, creditConservation, positionLimits, creditStreamOrder, acknowledgedOutcomes, refusalIsFinal,
             servedDuringFaults,
             realTimeOrder, boundedMemory, notifiedPayments, equalReports, netPositions, closedWindows, prefundedOnly,
             settledOnce, moneyAtCentralBank, onlyPartiesLearn, rightsAtAcceptance, timeoutsRun, identifiersStay,
-            blocksHold, equalRuns, runsComplete, keptEntries, mapConverges, oneHistory, recoveryMakesNoMoney,
+            blocksHold, equalSortedRuns, sortedRunsComplete, keptEntries, mapConverges, oneHistory,
+            recoveryMakesNoMoney,
         ]
         return Coverage(rows: (invariants + products.all).map { $0.coverage })
     }

@@ -18,7 +18,7 @@ struct ElectionSafety: Invariant {
         return "shard \(iteration.shard): \(before) and \(iteration.replica) both led term \(iteration.raft.term)"
     }
 
-    /// The first inspection of a group. If this process has removed the group before, the group must resume where it
+    /// The first inspection of a group. If this process has removed the group before, the group must continue where it
     /// stopped.
     mutating func woke(_ iteration: GroupIteration) -> String? {
         guard let before = iteration.track.asleep[iteration.shard.position], !iteration.track.wasDamaged

@@ -20,7 +20,7 @@ package protocol EngineView: AnyObject {
     func encodedState(of shard: ShardID) -> Slab?
     func stateHash(of shard: ShardID) -> UInt64?
     func indexHit(of id: TransactionID, in shard: ShardID, files: (FileName) -> UnsafeRawBufferPointer?) -> IndexHit?
-    func soundRuns(of shard: ShardID) -> [RunName]
+    func soundRuns(of shard: ShardID) -> [SortedRunName]
     func missingRunRecords(of shard: ShardID) -> UInt64
     func isExpired(_ id: TransactionID, in shard: ShardID) -> Bool
     func forEachAvailable(in shard: ShardID, _ body: (ParticipantID, Int128) -> Void)

@@ -25,7 +25,7 @@ struct KeptEntries: Invariant {
             engine.applied(in: shard) ?? .zero >= iteration.before?.raft.membershipIndex ?? .zero,
             leaver.engine?.missingRunRecords(of: shard) == 0
         {
-            return "\(place), and lacks the runs of \(engine.missingRunRecords(of: shard)) ordinals"
+            return "\(place), and lacks the sorted runs of \(engine.missingRunRecords(of: shard)) ordinals"
         }
         // Raft itself brings the entries after the start of the learner's log.
         var index = learner.log.start(of: shard)

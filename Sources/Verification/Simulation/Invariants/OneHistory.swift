@@ -56,9 +56,9 @@ struct OneHistory: Invariant {
     /// A subscriber has received the first frame of an epoch, and has taken back what it was told to.
     ///
     /// - Parameter difference: between all that it has now, and the surviving history.
-    mutating func resumed(in epoch: Epoch, difference: String?) -> String? {
+    mutating func resubscribed(in epoch: Epoch, difference: String?) -> String? {
         tally.checks += 1
-        return difference.map { "a subscriber has resumed in epoch \(epoch); \($0)" }
+        return difference.map { "a subscriber has resubscribed in epoch \(epoch); \($0)" }
     }
 }
 
@@ -154,13 +154,13 @@ extension Checker {
     var agreesOnLosses: Bool { begun.min() ?? .zero >= oneHistory.lostIn.max() ?? .zero }
 
     /// A subscriber has received the first frame of an epoch. `lines` are all that it has now.
-    func resumed(
+    func resubscribed(
         after part: NotificationBatch, with lines: [PaymentNotification], _ listener: FeedInterest, hasGaps: Bool
     ) {
         guard violation == nil, !isOutdated(part.shard) else { return }
         let difference = notifiedPayments.observed(
             lines, of: part.shard, to: listener, from: .zero, next: part.next, isExpired: hasGaps, isAfterLoss: true,
             replay)
-        report(OneHistory.self, oneHistory.resumed(in: part.epoch, difference: difference))
+        report(OneHistory.self, oneHistory.resubscribed(in: part.epoch, difference: difference))
     }
 }

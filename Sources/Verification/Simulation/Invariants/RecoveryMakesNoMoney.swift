@@ -9,7 +9,7 @@ struct RecoveryMakesNoMoney: Invariant {
         + "recovered shard takes its first payment only with a second voter"
     private(set) var tally = Tally()
     /// For each shard, the epoch of the last loss after which it has taken a payment.
-    private var resumed: [ShardID: Epoch] = [:]
+    private var reopened: [ShardID: Epoch] = [:]
 
     /// A payment or withdrawal was taken, while the ledger had this sum of deposits less withdrawals for its debtor.
     mutating func debited(_ id: TransactionID, prefunded: Int128, _ bank: CentralBank) -> String? {
@@ -24,9 +24,9 @@ struct RecoveryMakesNoMoney: Invariant {
 
     /// A shard has taken a payment or withdrawal after its loss in this epoch.
     mutating func debited(in shard: ShardID, after loss: Epoch, voters: Int, wanted: Int) -> String? {
-        guard loss > resumed[shard] ?? .zero else { return nil }
+        guard loss > reopened[shard] ?? .zero else { return nil }
         tally.checks += 1
-        resumed[shard] = loss
+        reopened[shard] = loss
         return voters >= min(2, wanted) ? nil : "shard \(shard) pays with one of \(wanted) voters in epoch \(loss)"
     }
 }

@@ -33,7 +33,7 @@ struct SettledOnce: Invariant {
             return "window \(settled) is called settled, the central bank has \(digests.count)"
         }
         let digest = settled == 0 ? 0 : digests[settled - 1] ?? 0
-        // The directory recalls settled windows from the shards, but not their digests.
+        // A resync gets the settled windows from the shards, but not their digests.
         if reply.digest == digest || reply.digest == 0 && reply.settledEpoch < reply.epoch { return nil }
         return "window \(settled) is called settled with the digest \(reply.digest), it was handed in with \(digest)"
     }

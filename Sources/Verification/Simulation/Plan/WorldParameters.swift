@@ -24,7 +24,7 @@ package struct WorldParameters: Sendable {
     var hasPromptBanks = false
     var sendsBatches = false
     var shardQueueRecords = Limits.shardQueueRecords
-    /// Whether some nodes may stay dead for good when the other faults have ended.
+    /// Whether some nodes may stay dead when the other faults have ended.
     package var mayLoseNodes = true
     /// City and data centre of each machine. Without them the nodes take turns in three cities.
     package var sites: [(city: String, dataCentre: String)] = []
@@ -52,7 +52,7 @@ package struct WorldParameters: Sendable {
     var products = ProductLimits()
     var runRecords = 256
     var ceilings = 64
-    var runOptions = RunStore.Options()
+    var runOptions = SortedRunStore.Options()
     var horizonDelay = Limits.horizonDelay
     /// How payers number their payments. Only ascending sequences stay above their ceilings.
     var sequences = Sequences.ascending
@@ -103,9 +103,9 @@ package struct WorldParameters: Sendable {
     package var hasBackup = false
     /// The number of further faults `days`, one in each of the first seconds.
     var earlyDays = 0
-    /// Whether `cluster init` and its nodes crash while the cluster is founded.
-    package var interruptsFounding = false
-    /// What the operators set after the founding; `nil` = the usual ten minutes.
+    /// Whether `cluster init` and its nodes crash while the cluster is bootstrapped.
+    package var interruptsBootstrap = false
+    /// What the operators set after the bootstrap; `nil` = the usual ten minutes.
     package var deadAfterSeconds: UInt32?
     /// The faults of a scenario, in any order. `nil` = the seed draws them.
     package var scenario: [PlannedFault]?
@@ -178,7 +178,7 @@ package struct WorldParameters: Sendable {
         if spares > 0 { parts.append("\(spares) spare machines") }
         if let deadAfterSeconds { parts.append("dead after \(deadAfterSeconds) s") }
         if earlyDays > 0 { parts.append("early days") }
-        if interruptsFounding { parts.append("an interrupted founding") }
+        if interruptsBootstrap { parts.append("an interrupted bootstrap") }
         if entryRecords < Limits.maximumRecords { parts.append("\(entryRecords) records an entry") }
         if fingerprintMask != .max { parts.append("fingerprints of 12 bits") }
         if hasSubscriber { parts.append("a subscriber") }

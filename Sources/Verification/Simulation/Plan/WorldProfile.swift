@@ -140,7 +140,8 @@ extension WorldParameters {
         addFaults("dense", 6...16, of: draws.subset("dense", of: dense, percent: 70))
         addFaults("common", 0...(3 + seconds / 2), of: draws.subset("common", of: FaultKind.common, percent: 40))
         isBeyondBudget = chance("isBeyondBudget", 7, [.damage: 20])
-        interruptsFounding = chance("interruptsFounding", 25)
+        // The label seeds the draw, so another one would change what each seed does.
+        interruptsBootstrap = chance("interruptsFounding", 25)
     }
 
     private mutating func addFaults(_ name: String, _ count: ClosedRange<Int>, of kinds: [FaultKind]) {

@@ -99,7 +99,7 @@ extension SimulatedWorkload {
 extension SimulatedClient {
     /// Gives a wallet or till its reply. `false` = the request was not theirs.
     @discardableResult
-    func resumeScan(_ token: UInt64, in world: World, _ learn: (inout BillWalk) -> Void) -> Bool {
+    func continueScan(_ token: UInt64, in world: World, _ learn: (inout BillWalk) -> Void) -> Bool {
         guard var scan = workload.waitingScans.removeValue(forKey: token) else { return false }
         learn(&scan.walk)
         workload.scans.append(scan)

@@ -188,7 +188,7 @@ extension World {
         case .comeBack: bringBack(fault)
         case .death:
             moveVictims(fault)
-            killForGood(&random)
+            killPermanently(&random)
         case .unmount:
             moveVictims(fault)
             unmount(fault, &random)
@@ -351,7 +351,7 @@ extension World {
 
     func eraseRuns(of machine: Machine) {
         machine.disk.eraseRuns()
-        noteDamage(of: machine, .runDamage, "all runs removed")
+        noteDamage(of: machine, .runDamage, "all sorted runs removed")
     }
 
     func noteDamage(of machine: Machine, _ kind: FaultKind, _ text: String) {

@@ -64,10 +64,10 @@ extension World {
 
     // MARK: Losses
 
-    func killForGood(_ random: inout SeededRandom) {
+    func killPermanently(_ random: inout SeededRandom) {
         guard parameters.mayLoseNodes, let machine = victim(&random) else { return }
         strikes(.death)
-        trace.add(.fault, at: now, node: machine.position, 0, "dead for good")
+        trace.add(.fault, at: now, node: machine.position, 0, "permanently dead")
         endForEver(machine)
         mapEditor.append(.deadAfter(seconds: UInt32(random.within(1...3))))
         if let spare = spares.first(where: { !$0.isInstalled && $0.site.city == machine.site.city }) {

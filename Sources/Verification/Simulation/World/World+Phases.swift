@@ -59,8 +59,8 @@ extension World {
         trace.add(.phase, at: now, node: 0, 0, "set up")
         for machine in machines where machine.isInstalled { start(machine) }
         office.start(in: self)
-        continueFounding()
-        _ = run(until: Self.setUpTime, pause: 0) { self.mapEditor.founding == nil }
+        continueBootstrap()
+        _ = run(until: Self.setUpTime, pause: 0) { self.mapEditor.bootstrap == nil }
         for machine in machines { machine.crash = nil }
         for client in clients where client !== office { client.start(in: self) }
         queue.push(.operatorTick, at: now + 50_000)
@@ -126,7 +126,7 @@ extension World {
         }
         simulatedOperator.isChanging = false
         simulatedOperator.restoreParticipants()
-        guard recovers(), prefundsEnough(), resumesPayments(), takesUpWork(), parameters.mayLoseNodes, !areHarmedDead,
+        guard recovers(), prefundsEnough(), reopensShards(), takesUpWork(), parameters.mayLoseNodes, !areHarmedDead,
             parameters.budget > 0, !parameters.isBeyondBudget,
             faultRandom.oneIn(3), hasAllVoters, !disaster.isOpen
         else { return }
@@ -177,7 +177,7 @@ extension World {
     }
 
     /// Waits until the recovered shards have their transfers and a second voter.
-    private func resumesPayments() -> Bool {
+    private func reopensShards() -> Bool {
         guard !waitsAfterLoss.isEmpty else { return true }
         if !run(until: now + Self.healingTime, { self.waitsAfterLoss.isEmpty }), violation == nil {
             isStuck((waitsAfterLoss + [unfinished]).joined(separator: "; "))

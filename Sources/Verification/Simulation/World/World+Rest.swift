@@ -92,7 +92,7 @@ extension World {
         let voters = replicas.filter { votes($0.machine, in: shard) }
         guard !voters.isEmpty else { return nil }
         if voters.allSatisfy({ $0.engine.missingRunRecords(of: shard) > 0 }) {
-            return "shard \(shard): no disk has all its runs"
+            return "shard \(shard): no disk has all its sorted runs"
         }
         let first = voters.compactMap { $0.engine.firstKeptEntry(of: shard) }.min()
         return first.flatMap { checker.lostEntry(of: shard, from: $0, on: voters.map(\.machine.node)) }
@@ -176,7 +176,7 @@ extension World {
             var faults = raft.fence.isEmpty ? [] : ["is fenced (\(raft.fence))"]
             if let hole = raft.hole { faults.append("has a hole at \(hole)") }
             let needsRuns = checker.oneHistory.givenUpThrough[group.shard] == nil
-            if needsRuns, engine.missingRunRecords(of: group.shard) > 0 { faults.append("lacks runs") }
+            if needsRuns, engine.missingRunRecords(of: group.shard) > 0 { faults.append("lacks sorted runs") }
             if raft.isHalted { faults.append("is halted") }
             return faults.isEmpty ? nil : "node \(node), shard \(group.shard) \(faults.joined(separator: " and "))"
         }

@@ -22,7 +22,7 @@ extension World {
         for one in machines.dropFirst() { wipe(one, downFor: 100_000) }
         survivor.diskSlowness = 30
         callOperators(isForced: false)
-        try wait("a new replica has its snapshots, and lacks runs") {
+        try wait("a new replica has its snapshots, and lacks sorted runs") {
             raft(on: survivor, of: .directory)?.commit ?? .zero > .zero
                 && survivor.engine!.missingRunRecords(of: ShardID(1)) > 0
         }

@@ -272,7 +272,7 @@ extension World {
         for _ in 1...2 {
             start(victim)
             try wait("the replica runs") { raft(on: victim) != nil }
-            // The replica must not found its shard anew in this time.
+            // The replica must not bootstrap its shard anew in this time.
             _ = run(until: now + 3_000_000)
             crash(victim, power: true, downFor: nil)
         }

@@ -10,7 +10,7 @@ extension World {
     }
 
     func expectService(of payment: Instruction) {
-        guard payment.act == .payment, checker.refusedForGood.attempts(payment.id) == 1 else { return }
+        guard payment.act == .payment, checker.refusalIsFinal.attempts(payment.id) == 1 else { return }
         // Once a payment of a later day is in doubt, the client rightly takes `dayNotOpen` for no decision.
         guard payment.id.day <= day else { return }
         // A payment with an `acceptBy` may leave its bank hardly any time.
@@ -21,7 +21,7 @@ extension World {
     /// Runs once in a simulated second.
     func checkService() {
         guard !isHealing, parameters.script == nil, canServe else { return service.disturb(at: now) }
-        let shards = canExchangeCredits ? topology.placements.map(\.shard).filter { !$0.isDirectory } : []
+        let shards = canDeliverCredits ? topology.placements.map(\.shard).filter { !$0.isDirectory } : []
         service.expectCredits(among: shards, at: now, checker.replay)
         let details = service.judge(at: now, checker.replay) ?? service.judge(slowLeaderOf: slowlyLedShard, at: now)
         checker.report(ServedDuringFaults.self, details)
@@ -42,7 +42,7 @@ extension World {
     }
 
     /// Whether any two running nodes have a clear link, or a common peer.
-    private var canExchangeCredits: Bool {
+    private var canDeliverCredits: Bool {
         let running = machines.filter { $0.engine?.isDropped == false && $0.pausedUntil <= now }.map(\.position)
         return running.allSatisfy { a in
             running.allSatisfy { b in running.contains { isClear(a, $0) && isClear($0, b) } }

@@ -16,7 +16,7 @@ import SuanpanEngine
 /// the seed. So the same seed always gives the same run, byte for byte.
 package final class World {
     package let parameters: WorldParameters
-    /// The topology with which the cluster is founded. `map` has the nodes and placements of the moment.
+    /// The topology with which the cluster is bootstrapped. `map` has the nodes and placements of the moment.
     package let topology: ClusterTopology
     package let plan: [PlannedFault]
     /// Numbers of planned faults that this run leaves out (`--shrink`).

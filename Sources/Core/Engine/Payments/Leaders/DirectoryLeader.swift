@@ -16,8 +16,8 @@ final class DirectoryLeader: NodePart {
     var sequence: EntrySequence
     /// Whether this leader has proposed the cluster's secret in its term.
     private var hasProposedSecret = false
-    /// What this leader has recalled from the shards, while the epoch has not begun.
-    var recalling = Recalling()
+    /// What this leader has fetched from the shards, while the epoch has not begun.
+    var resync = ResyncProgress()
     /// Who waits for the result of a command, oldest first. For what the leader does by itself this is nobody.
     private(set) var waiting = Deque<(index: LogIndex, term: Term, reply: ReplyAddress)>()
     /// How many changes of merchants each direct participant has sent in the second that ends at `until`.
@@ -39,7 +39,7 @@ final class DirectoryLeader: NodePart {
             proposeSecret()
             keepSchedule()
         } else {
-            recall()
+            continueResync()
         }
         keepLogFresh()
     }

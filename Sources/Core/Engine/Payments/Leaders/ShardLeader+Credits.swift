@@ -5,19 +5,19 @@ import SuanpanLedger
 /// confirms the batch. As the destination, the leader accepts each batch once and confirms the batch after applying it.
 extension ShardLeader {
     /// The first entry of an epoch begins all streams again. Until then a leader leaves them alone.
-    private var exchangesCredits: Bool { isReady && ledger.epoch == group.raft.term.epoch }
+    private var streamsCredits: Bool { isReady && ledger.epoch == group.raft.term.epoch }
 
     /// Sends closed batches that the destination's leader has not received yet, and the confirmations that this shard
     /// owes. If a message cannot be sent now, the leader tries again after the next tick.
     func sendCredits() {
-        guard mayOweCredits, exchangesCredits else { return }
+        guard mayOweCredits, streamsCredits else { return }
         mayOweCredits = false
         for destination in 1..<outgoing.count { sendBatches(to: ShardID(UInt16(destination))) }
         for source in 1..<incoming.count where incoming[source].owesConfirmation {
             let shard = ShardID(UInt16(source))
             guard let confirmation = ledger.confirmation(for: shard) else { continue }
             // A confirmation includes all earlier ones, so each may take another way.
-            if exchange.deliver(.confirmation(confirmation), way: context.random.next()) {
+            if router.deliver(.confirmation(confirmation), way: context.random.next()) {
                 incoming[source].owesConfirmation = false
             }
         }
@@ -35,7 +35,7 @@ extension ShardLeader {
         }
         guard last > outgoing[slot].sent else { return }
         for batch in ledger.unconfirmedBatches(to: destination) where batch.number > outgoing[slot].sent {
-            guard exchange.deliver(.batch(batch), way: outgoing[slot].way) else { return }
+            guard router.deliver(.batch(batch), way: outgoing[slot].way) else { return }
             outgoing[slot].sent = batch.number
             context.metrics.creditBatchesSent += 1
         }
@@ -52,7 +52,7 @@ extension ShardLeader {
     /// This shard may have lost the entry with a batch that it had confirmed. The source no longer has this batch, so
     /// the stream stops although it is not halted. The leader notices the gap.
     func receive(_ batch: CreditBatch) {
-        guard exchangesCredits else { return }
+        guard streamsCredits else { return }
         isQuiet = false
         let slot = Int(batch.source.rawValue)
         let gap = incoming[slot].gap
@@ -81,7 +81,7 @@ extension ShardLeader {
     /// Receives a confirmation from the destination's leader. The shard forgets the confirmed batches only after the
     /// confirmation has gone through this shard's log.
     func receive(_ confirmation: CreditConfirmation) {
-        guard exchangesCredits, confirmation.source == shard else { return }
+        guard streamsCredits, confirmation.source == shard else { return }
         let slot = Int(confirmation.destination.rawValue)
         let number = confirmation.cursor.number
         guard number > ledger.confirmed(by: confirmation.destination).number, number > outgoing[slot].stagedConfirmation
@@ -109,7 +109,7 @@ extension ShardLeader {
     ) {
         guard isReady else { return }
         mayOweCredits = true
-        if !isQuiet { isQuiet = isAtRest(exchange.windows) }
+        if !isQuiet { isQuiet = isAtRest(router.windows) }
         if owesTime() || owesVersion { isQuiet = false }
         // On a full disk, timeouts wait like credits and markers. Many thousands of them may be due.
         if !replicas.isDiskFull { endOverdue() }
@@ -131,8 +131,8 @@ extension ShardLeader {
     /// Whether the shard has the calendar that was the newest one when the check of the markers became due.
     ///
     /// While the shard had no leader, operators may have extended a business day. If the shard closed the day before it
-    /// has this change, the day would be closed for good. The check waits neither for later changes of the directory,
-    /// nor for a version that no connected node has any more.
+    /// has this change, the day would be closed permanently. The check waits neither for later changes of the
+    /// directory, nor for a version that no connected node has any more.
     private func hasCalendar(_ newest: DirectoryVersion) -> Bool {
         let awaited = min(awaitedCalendar ?? newest, newest)
         awaitedCalendar = ledger.newestDirectory < awaited ? awaited : nil

@@ -24,7 +24,7 @@ extension ShardLeader {
     /// Whether nothing is due but the credits of other shards, which may still find payments to join.
     private func awaitsPayments() -> Bool {
         open.records == 0 && now - lastProposal < Limits.flushInterval && waitingUpdate == nil && waitingMarkers.isEmpty
-            && !isBehind(exchange.windows) && (now - lastFlush < Limits.flushInterval || !ledger.hasOpenCredits)
+            && !isBehind(router.windows) && (now - lastFlush < Limits.flushInterval || !ledger.hasOpenCredits)
     }
 
     /// Proposes the closed entries, and then the open entry if it is due. Called at the end of every loop iteration.
@@ -52,7 +52,7 @@ extension ShardLeader {
     func addWaitingSections() {
         // The flush mark takes effect after the entry's payments. So the credits of these payments leave at once. The
         // first entry after a cut-off also notifies the other shards that no more credits of the last window follow.
-        if isBehind(exchange.windows)
+        if isBehind(router.windows)
             || now - lastFlush >= Limits.flushInterval
                 && (open.records > 0 || ledger.hasClosableCredits || owesTime())
         {
@@ -82,7 +82,7 @@ extension ShardLeader {
         for source in 1..<incoming.count {
             while let batch = incoming[source].waiting.first, batch.version <= nextVersion,
                 batch.directoryVersion <= ledger.directoryVersion,
-                batch.window <= exchange.windows.open, open.builder.add(batch)
+                batch.window <= router.windows.open, open.builder.add(batch)
             {
                 incoming[source].waiting.removeFirst()
             }
@@ -92,7 +92,7 @@ extension ShardLeader {
     /// Stamps and seals the open entry. The leader proposes the entry as soon as the pipeline has room.
     func close() {
         sequence.version = nextVersion
-        sequence.windows.raise(to: exchange.windows)
+        sequence.windows.raise(to: router.windows)
         let requests = open.requests
         let records = open.records
         let shift = timeouts.stamp(sequence.nextTime(at: wall), at: context.wallReadAt)

@@ -36,11 +36,12 @@ extension ShardLeader {
     private func hasHeardDirectory(since: MonotonicTime) -> Bool {
         if replicas.directory?.group.isReady == true { return replicas.servedDirectory != nil }
         return links.peers.contains { peer in
-            // After a pause, the sockets have old notices. The echo shows their age.
-            guard let notice = peer.notice, let sentAt = notice.echo, since - sentAt <= Limits.heartbeatInterval * 2
+            // After a pause, the sockets have old heartbeats. The echo shows their age.
+            guard let heartbeat = peer.heartbeat, let sentAt = heartbeat.echo,
+                since - sentAt <= Limits.heartbeatInterval * 2
             else { return false }
-            return notice.directoryVersion.epoch == context.map.epoch
-                && notice.leads.contains { $0.shard.isDirectory && $0.commit != nil }
+            return heartbeat.directoryVersion.epoch == context.map.epoch
+                && heartbeat.leads.contains { $0.shard.isDirectory && $0.commit != nil }
         }
     }
 }

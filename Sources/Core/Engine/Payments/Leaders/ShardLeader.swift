@@ -20,7 +20,7 @@ final class ShardLeader: NodePart {
     let context: NodeContext
     let links: Links
     let replicas: Replicas
-    let exchange: CreditExchange
+    let router: CreditRouter
     let group: Group
     let replica: ClearingShard
     /// Only a follower installs snapshots, so the ledger stays the same object.
@@ -63,12 +63,12 @@ final class ShardLeader: NodePart {
 
     init(
         of replica: ClearingShard, _ context: NodeContext, _ links: Links, _ replicas: Replicas,
-        _ exchange: CreditExchange
+        _ router: CreditRouter
     ) {
         self.context = context
         self.links = links
         self.replicas = replicas
-        self.exchange = exchange
+        self.router = router
         self.replica = replica
         group = replica.group
         ledger = replica.ledger

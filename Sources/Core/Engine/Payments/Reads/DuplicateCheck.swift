@@ -58,16 +58,16 @@ final class DuplicateCheck: NodePart {
     /// one.
     func start(_ check: PendingCheck) {
         count(check.repeats, of: check)
-        locate(check, RunSearch(check.shard, isBlind: check.isOfStranger))
+        locate(check, SortedRunSearch(check.shard, isBlind: check.isOfStranger))
     }
 
-    private func locate(_ check: PendingCheck, _ search: RunSearch) {
+    private func locate(_ check: PendingCheck, _ search: SortedRunSearch) {
         var search = search
         if !search.isUnreadable { check.locate(&search) }
         guard !search.isUnreadable else {
             RareEvent.runUnavailable.happened()
             if replicas.hasGivenUpPast(check.shard), check.expire(unreadableIn: search) {
-                return locate(check, RunSearch(check.shard))
+                return locate(check, SortedRunSearch(check.shard))
             }
             return finish(check, isUnreadable: true)
         }

@@ -71,7 +71,7 @@ final class PendingCheck {
 
     /// Looks the ids up. Unless the search needs the disk or fails, `open` is complete afterwards, and in the order of
     /// the log. So originals of the same entry are neighbours.
-    func locate(_ search: inout RunSearch) {
+    func locate(_ search: inout SortedRunSearch) {
         let ledger = shard.ledger
         let hits = unlocated.map { ledger.lookup($0.record.id, isBlind: isOfStranger) { search.find($0, $1, in: $2) } }
         guard !search.needsDisk, !search.isUnreadable else { return }
@@ -96,7 +96,7 @@ final class PendingCheck {
 
     /// The submitted records of closed days whose sorted runs were given up end as `expired`. Their request is logged,
     /// so a refusal would leave its other records in doubt. Returns whether there were any.
-    func expire(unreadableIn search: RunSearch) -> Bool {
+    func expire(unreadableIn search: SortedRunSearch) -> Bool {
         guard kind == .submit else { return false }
         let lost = unlocated.filter { one in search.fails { _ = shard.ledger.lookup(one.record.id, in: $0) } }
         let positions = Set(lost.map(\.position))

@@ -202,14 +202,14 @@ extension Subscriptions {
         }
     }
 
-    /// The outcome codes of the first of these ordinals; `nil` if only a run has them.
+    /// The outcome codes of the first of these ordinals; `nil` if only a sorted run has them.
     private func outcomesInMemory(_ ordinals: Range<Ordinal>, of shard: ClearingShard) -> [UInt8]? {
         let expired = ordinals.clamped(to: .zero..<shard.ledger.firstKept(.ids))
         guard ordinals.lowerBound < expired.upperBound else { return shard.ledger.outcomes(ordinals) }
         return Array(repeating: 0, count: Int(expired.upperBound.rawValue - expired.lowerBound.rawValue))
     }
 
-    /// Continues the scan when the outcomes are read from a run.
+    /// Continues the scan when the outcomes are read from a sorted run.
     private func readOutcomes(for waiting: PastEntries) {
         past = waiting
         past?.isReadingOutcomes = true

@@ -169,7 +169,8 @@ final class Subscriptions: NodePart {
         let quorum = Quorum.outcome(of: group.raft.membership) {
             $0.node == me.node || isRecent(links.peer($0.node)?.heardAt)
         }
-        // On a full link the leader's notices are as late as its entries, so only the round trip shows the delay.
+        // On a full link the leader's node heartbeats are as late as its entries, so only the round trip shows the
+        // delay.
         let lag = group.raft.leader.flatMap { links.peer($0.node)?.quality.lag } ?? .zero
         let keepsUp =
             isRecent(group.raft.leaderHeardAt) && lag < Self.timeout

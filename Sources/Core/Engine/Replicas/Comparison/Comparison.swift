@@ -3,8 +3,8 @@ import SuanpanClearingModel
 import SuanpanLogStore
 import SuanpanWire
 
-/// What a replica says of its history in every notice.
-struct HistoryClaim: WireStruct, Equatable {
+/// What a replica says of its history in every node heartbeat.
+struct HistorySummary: WireStruct, Equatable {
     struct Entry: WireStruct, Equatable {
         static let noChecksum = UInt64.max
 
@@ -33,7 +33,7 @@ struct HistoryClaim: WireStruct, Equatable {
 
     var shard: ShardID { applied.shard }
 
-    static let blank = HistoryClaim()
+    static let blank = HistorySummary()
 
     mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
         try coder.field(&committed)
@@ -73,7 +73,7 @@ struct Comparison {
     /// The replica of a connected peer. It is forgotten with the connection: the next one may have another disk.
     struct Other {
         let node: NodeID
-        var claim: HistoryClaim
+        var summary: HistorySummary
         /// Its last committed entry that this replica has looked up in its own log.
         var checked: LogIndex?
         /// The last entry after which chain and running hash were found equal.
@@ -87,12 +87,12 @@ struct Comparison {
         var dispute: Dispute? { found ?? told }
     }
 
-    /// The replica remembers its hashes after so many entries. They last for seconds, and so for any notice.
+    /// The replica remembers its hashes after so many entries. They last for seconds, and so for any heartbeat.
     static let memory = 1_024
 
     var others: [Other] = []
-    /// The entry of its own last claim; `nil` until the log has looked it up.
-    var committed: HistoryClaim.Entry?
+    /// The entry of its own last summary; `nil` until the log has looked it up.
+    var committed: HistorySummary.Entry?
     var search: ForkSearch?
     /// Whether the next entry belongs to another history than the applied ones.
     var isSpliced = false

@@ -2,7 +2,7 @@ import SuanpanClearingModel
 import SuanpanLogStore
 import SuanpanRaft
 
-/// Compares each replica with those of the peers, in every notice (docs/internals/decisions/0043-forks.md).
+/// Compares each replica with those of the peers, in every node heartbeat (docs/internals/decisions/0043-forks.md).
 ///
 /// ```
 ///   they differ ──▶ dispute: the two exchange nothing ──▶ a quorum has the other side ─┬─ other entries ──▶ halted
@@ -11,7 +11,7 @@ import SuanpanRaft
 /// So one against one, neither has a quorum, and the shard waits for the third.
 extension Replicas {
     /// What a replica says of its history; `nil` while the log first looks up its last committed entry.
-    func claim(of group: Group) -> HistoryClaim? {
+    func summary(of group: Group) -> HistorySummary? {
         let index = group.raft.commit
         if group.comparison.committed?.index != index, let term = group.raft.termInPlace(at: index) {
             switch lookUp(index, in: group) {
@@ -21,7 +21,7 @@ extension Replicas {
             case .found, .notFound: group.comparison.committed = .init(index: index, term: term)
             }
         }
-        var last = HistoryClaim.Entry()
+        var last = HistorySummary.Entry()
         if case let end = group.raft.inspect().lastIndex, end > index, !group.raft.leaderIsLive {
             switch lookUp(end, in: group) {
             case .found(let term, let checksum): last = .init(index: end, term: term, checksum: UInt64(checksum))
@@ -29,7 +29,8 @@ extension Replicas {
             }
         }
         return group.comparison.committed.map {
-            HistoryClaim(committed: $0, last: last, applied: group.comparison.applied, confirmed: confirmed(in: group))
+            HistorySummary(
+                committed: $0, last: last, applied: group.comparison.applied, confirmed: confirmed(in: group))
         }
     }
 
@@ -37,24 +38,24 @@ extension Replicas {
         isLogBegun(of: group) ? log.lookUp(index, of: group.shard, ops: &context.effects.disk) : .notFound
     }
 
-    /// See `HistoryClaim.confirmed`.
+    /// See `HistorySummary.confirmed`.
     func confirmed(in group: Group) -> LogIndex {
         Quorum.reached(by: group.raft.inspectMembership()) { voter in
             voter == me ? group.applied : group.comparison.others.first { $0.node == voter.node }?.agreed ?? .zero
         } ?? .zero
     }
 
-    /// Compares all replicas with the latest notice of a peer. Without a notice, they forget the peer's replicas.
+    /// Compares all replicas with the latest heartbeat of a peer. Without a heartbeat, they forget the peer's replicas.
     func compareReplicas(with peer: Peer) {
         guard context.isServing else { return }
-        var claims = (peer.notice?.claims ?? [])[...]
-        let told = peer.notice?.disputes.filter { $0.node == me.node } ?? []
+        var summaries = (peer.heartbeat?.summaries ?? [])[...]
+        let told = peer.heartbeat?.disputes.filter { $0.node == me.node } ?? []
         for group in groups.all {
             if group.comparison.search != nil, group.raft.halted == nil, group.comparison.disputes.isEmpty {
                 group.comparison.search = nil
             }
-            claims = claims.drop { $0.shard < group.shard }
-            guard let claim = claims.first, claim.shard == group.shard else {
+            summaries = summaries.drop { $0.shard < group.shard }
+            guard let summary = summaries.first, summary.shard == group.shard else {
                 guard let gone = group.comparison.others.firstIndex(where: { $0.node == peer.node }) else { continue }
                 group.comparison.others.remove(at: gone)
                 // The banks that were subscribed there have to move.
@@ -63,8 +64,8 @@ extension Replicas {
             }
             let known = group.comparison.others.firstIndex { $0.node == peer.node }
             let position = known ?? group.comparison.others.count
-            if known == nil { group.comparison.others.append(.init(node: peer.node, claim: claim)) }
-            group.comparison.others[position].claim = claim
+            if known == nil { group.comparison.others.append(.init(node: peer.node, summary: summary)) }
+            group.comparison.others[position].summary = summary
             group.comparison.others[position].told = told.first { $0.shard == group.shard }
             if group.comparison.isSpliced { dispute(.entries, at: group.applied, of: group, with: position) }
             compareEntries(of: group, with: position)
@@ -77,8 +78,8 @@ extension Replicas {
     /// be used twice. So replicas send no Raft message before the one that is ahead has compared a checksum.
     private func compareEntries(of group: Group, with position: Int) {
         let other = group.comparison.others[position]
-        let theirs = other.claim.committed
-        let last = other.claim.last
+        let theirs = other.summary.committed
+        let last = other.summary.last
         if last != .blank {
             switch lookUp(last.index, in: group) {
             case .loading: return
@@ -95,7 +96,7 @@ extension Replicas {
         case .found(let own, let checksum):
             term = own
             differs =
-                own == theirs.term && ![HistoryClaim.Entry.noChecksum, UInt64(checksum)].contains(theirs.checksum)
+                own == theirs.term && ![HistorySummary.Entry.noChecksum, UInt64(checksum)].contains(theirs.checksum)
         }
         group.comparison.others[position].checked = theirs.index
         if differs || theirs.index <= group.raft.commit && term ?? theirs.term != theirs.term {
@@ -104,7 +105,7 @@ extension Replicas {
     }
 
     func compareHashes(of group: Group, with position: Int) {
-        let theirs = group.comparison.others[position].claim.applied
+        let theirs = group.comparison.others[position].summary.applied
         guard let mine = group.comparison.hashes(after: theirs.index) else { return }
         if mine == theirs { return group.comparison.others[position].agreed = theirs.index }
         dispute(mine.chain == theirs.chain ? .runningHash : .entries, at: theirs.index, of: group, with: position)
@@ -121,7 +122,7 @@ extension Replicas {
     }
 
     private func checkpoint(beside mine: StateHash, on node: NodeID) -> StateHash? {
-        links.peer(node)?.notice?.hashes.first { $0.shard == mine.shard && $0.index == mine.index }
+        links.peer(node)?.heartbeat?.hashes.first { $0.shard == mine.shard && $0.index == mine.index }
     }
 
     private func dispute(_ subject: Dispute.Subject, at index: LogIndex, of group: Group, with position: Int) {
@@ -146,9 +147,9 @@ extension Replicas {
     }
 
     private func isOutvoted(_ group: Group, by other: Comparison.Other, in dispute: Dispute) -> Bool {
-        guard !precedesLoss(other.claim.committed, of: group.shard) else { return false }
+        guard !precedesLoss(other.summary.committed, of: group.shard) else { return false }
         if dispute.subject != .checkpoint {
-            return other.claim.confirmed >= dispute.index
+            return other.summary.confirmed >= dispute.index
                 && (confirmed(in: group) < dispute.index || precedesLoss(group.comparison.committed, of: group.shard))
         }
         return group.stateHashes.contains { mine in

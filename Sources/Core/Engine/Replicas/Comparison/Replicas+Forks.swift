@@ -7,14 +7,14 @@ import SuanpanWire
 /// Finds where two histories of a shard part, and makes that known.
 ///
 /// ```
-///   dispute ──▶ search ──▶ the halted replica's notice ──▶ the cluster map ──▶ `admin recover` ends it
+///   dispute ──▶ search ──▶ the halted replica's heartbeat ──▶ the cluster map ──▶ `admin recover` ends it
 /// ```
 extension Replicas {
     /// The forks of halted replicas, also those that the map does not have yet.
     var forks: [ClusterMap.Fork] {
         var all = context.newestMap.forks
         guard context.newestMap.epoch == context.map.epoch else { return all }
-        for fork in ownForks + links.peers.flatMap({ $0.notice?.forks ?? [] })
+        for fork in ownForks + links.peers.flatMap({ $0.heartbeat?.forks ?? [] })
         where !all.contains(where: { $0.shard == fork.shard && $0.replica == fork.replica }) {
             all.append(fork)
         }
@@ -35,12 +35,12 @@ extension Replicas {
     func isForked(_ group: Group) -> Bool {
         !precedesLoss(group.comparison.committed, of: group.shard)
             && group.comparison.others.contains {
-                $0.dispute?.subject == .entries && !precedesLoss($0.claim.committed, of: group.shard)
+                $0.dispute?.subject == .entries && !precedesLoss($0.summary.committed, of: group.shard)
             }
     }
 
     /// Whether a replica has committed nothing since its shard was recovered. If it differs, it was given up.
-    func precedesLoss(_ committed: HistoryClaim.Entry?, of shard: ShardID) -> Bool {
+    func precedesLoss(_ committed: HistorySummary.Entry?, of shard: ShardID) -> Bool {
         committed?.term.epoch ?? .zero < context.map.lostIn(shard)
     }
 
@@ -84,8 +84,8 @@ extension Replicas {
         }
         if reply.entries.isEmpty {
             // The other replica sends only what it has applied, and may still be replaying its log.
-            let claim = group.comparison.others.first { $0.node == node }?.claim ?? .blank
-            if claim.applied.index < reply.from, reply.from <= claim.committed.index { return }
+            let summary = group.comparison.others.first { $0.node == node }?.summary ?? .blank
+            if summary.applied.index < reply.from, reply.from <= summary.committed.index { return }
             search.low = reply.from
         }
         if search.low < reply.from { search.high = reply.from }

@@ -8,8 +8,8 @@ import SuanpanWire
 final class ClearingShard {
     unowned let group: Group
     private(set) var ledger: ShardLedger
-    let idRuns: RunSet
-    let refundRuns: RunSet
+    let idRuns: SortedRunSet
+    let refundRuns: SortedRunSet
     var horizons = Horizons()
     /// The end of the last memtable whose records are durable in this replica's log. It becomes `next` when the log is
     /// durable up to the entry `nextAt`.
@@ -33,7 +33,7 @@ final class ClearingShard {
     /// Whether a round has asked the peers for all that this ledger lacks.
     var hasTriedBackfill = false
     var shortage = Shortage()
-    /// Duplicate checks and reads of runs that are under way. The replica is not removed before they end.
+    /// Duplicate checks and reads of sorted runs that are under way. The replica is not removed before they end.
     var searches = 0
     var load = Load()
     var rules = RulesWatch()
@@ -43,7 +43,7 @@ final class ClearingShard {
     private(set) var hasLongReplay = false
     var availability = ShardAvailability()
 
-    init(of group: Group, ledger: ShardLedger, runs: RunStore) {
+    init(of group: Group, ledger: ShardLedger, runs: SortedRunStore) {
         self.group = group
         self.ledger = ledger
         idRuns = runs.set(.ids, of: ledger.shard)!
@@ -92,7 +92,7 @@ struct RulesWatch {
     /// How long a shard that was away waits for a directory that does not respond.
     static let patience = MonotonicTime.Span.milliseconds(1_800)
 
-    /// A paying leader moves this on in every tick, and its followers with each of its notices.
+    /// A paying leader moves this on in every tick, and its followers with each of its node heartbeats.
     var paysUntil = MonotonicTime(0)
     /// While a leader learns the rules: since when, and the version that the directory has named since then.
     var learning: (since: MonotonicTime, version: DirectoryVersion?)?

@@ -41,9 +41,9 @@ extension Replicas {
 
     /// `nil` unless this node leads the shard and has begun the epoch. Then the shard has applied every update of
     /// earlier epochs that it ever will.
-    func recallPage(for request: RecallRequest) -> RecallPage? {
+    func resyncPage(for request: ResyncRequest) -> ResyncPage? {
         guard let shard = groups[request.shard]?.clearing, shard.isReady, shard.ledger.epoch == context.map.epoch
         else { return nil }
-        return shard.ledger.recallPage(after: request.after, from: request.position)
+        return shard.ledger.resyncPage(after: request.after, from: request.position)
     }
 }

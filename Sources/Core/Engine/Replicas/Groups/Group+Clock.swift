@@ -11,7 +11,7 @@ extension Group {
     }
 
     /// Whether the clock is days ahead of the log, and no operator has confirmed its date. One entry with this time
-    /// would close all business days for good. So the leader writes none.
+    /// would close all business days permanently. So the leader writes none.
     func awaitsDate(in context: NodeContext) -> Bool {
         context.clock.isDaysAhead(of: lastLedgerTime) && confirmedDate != context.today
     }

@@ -74,7 +74,7 @@ final class Group {
 
     init(
         wanted: [NodeID], raft: RaftReplica, head: SnapshotHead, ledger: GroupLedger, savedFence: Fence,
-        runs: RunStore
+        runs: SortedRunStore
     ) {
         shard = raft.group
         self.wanted = wanted
@@ -203,7 +203,7 @@ final class Group {
     }
 
     /// Lets `apply` read the next entry again, if it is still needed.
-    func resumeApply() {
+    func retryApply() {
         isReading = false
         readFailedAt = nil
     }
@@ -222,7 +222,7 @@ final class Group {
         head = snapshot
         comparison.reach(runningHash)
         commit = max(commit, applied)
-        resumeApply()
+        retryApply()
         stuckSince = nil
         stateHashes = []
     }

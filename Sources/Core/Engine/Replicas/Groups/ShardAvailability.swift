@@ -3,15 +3,15 @@ import SuanpanRaft
 
 /// What one replica knows about the availability of its shard.
 ///
-/// The leader says in each notice whether it can decide payments. Every replica adds up the times between such notices.
-/// So the figures outlive the leader, and a shard without any leader is seen to be unavailable.
+/// The leader says in each node heartbeat whether it can decide payments. Every replica adds up the times between such
+/// heartbeats. So the figures outlive the leader, and a shard without any leader is seen to be unavailable.
 struct ShardAvailability {
-    /// A longer time between two notices does not count as available. Notices leave every heartbeat interval.
+    /// A longer time between two node heartbeats does not count as available.
     static let longestGap = Limits.heartbeatInterval * 5
     /// For so long after a delay in the shard, the timeouts of its banks count as the network's failures.
     private static let aftermath = MonotonicTime.Span.seconds(10)
 
-    /// The last notice of a leader that could decide, or the start of this replica.
+    /// The last heartbeat of a leader that could decide, or the start of this replica.
     private var last: (term: Term?, at: MonotonicTime)?
     private var availableNanoseconds: UInt64 = 0
     private var unavailableNanoseconds: UInt64 = 0
@@ -19,7 +19,7 @@ struct ShardAvailability {
     /// The records that this replica has refused as the leader, although nothing was wrong with them.
     private(set) var refused: UInt64 = 0
     /// The payments that it has rejected as timed out or offline, in the aftermath of a delay.
-    private(set) var bankBlamed: UInt64 = 0
+    private(set) var bankTimeouts: UInt64 = 0
 
     var availableSeconds: Double { Double(availableNanoseconds) / 1e9 }
 
@@ -59,7 +59,7 @@ struct ShardAvailability {
     mutating func count(_ decisions: [Decision], now: MonotonicTime) {
         let isSilent = silence(now: now) > Self.longestGap
         guard isSilent || delayedAt.map({ now - $0 < Self.aftermath }) == true else { return }
-        let blaming = Outcome.debtorTimeout.rawValue...Outcome.creditorOffline.rawValue
-        bankBlamed += UInt64(decisions.count { blaming.contains($0.outcomeCode) && $0.status == .decided })
+        let timeouts = Outcome.debtorTimeout.rawValue...Outcome.creditorOffline.rawValue
+        bankTimeouts += UInt64(decisions.count { timeouts.contains($0.outcomeCode) && $0.status == .decided })
     }
 }

@@ -1,0 +1,93 @@
+import DequeModule
+import SuanpanClearingModel
+import SuanpanFileFormats
+import SuanpanLogStore
+
+/// The ordinals up to which a replica's runs have become durable, and since when. As a leader, it takes the horizon
+/// from them.
+struct Horizons {
+    private var waiting = Deque<(ordinal: Ordinal, since: MonotonicTime)>()
+    /// The highest ordinal that has waited for `horizonDelay`.
+    private(set) var due = Ordinal.zero
+
+    mutating func note(durable end: Ordinal, now: MonotonicTime, delay: MonotonicTime.Span) {
+        if end > waiting.last?.ordinal ?? due { waiting.append((end, now)) }
+        while let first = waiting.first, now - first.since >= delay { due = waiting.removeFirst().ordinal }
+    }
+}
+
+/// Lets the sorted runs follow the ledgers, and gives them their share of the event loop.
+extension Replicas {
+    /// Items that a node sorts into runs in a tick, and for each record that it applies. A slot is sorted five times in
+    /// its life. So the runs keep up with any load, and take about half a millisecond at a time otherwise.
+    private static let itemsPerTick = 16_384
+    private static let itemsPerRecord = 8
+
+    /// Lets a shard's sorted runs follow its ledger. Call it in every tick, and after the ledger has changed.
+    func updateRuns(of shard: ClearingShard) {
+        guard !shard.group.lacksState else { return }
+        let group = shard.group
+        let ledger = shard.ledger
+        let newest = ledger.memtables[ledger.memtables.count - 1].from
+        // The last condition copies the replica, which is too dear for every call.
+        if shard.logged.end != newest || shard.logged.next != newest, group.raft.durableIndex >= shard.logged.nextAt {
+            shard.logged = (shard.logged.next, newest, group.applied)
+        }
+        runs.update(ledger, logged: shard.logged.end, now: now)
+        shard.areRunsBehind = shard.runBacklog >= Limits.runBacklog
+        shard.areMemtablesBehind =
+            max(shard.idRuns.memtableBacklog, shard.refundRuns.memtableBacklog) >= Limits.runBacklog
+        shard.horizons.note(
+            durable: runs.durableEnd(of: shard.shard), now: now, delay: context.configuration.horizonDelay)
+    }
+
+    func tickRuns() {
+        for event in runs.takeEvents() { report(event) }
+        for shard in groups.clearing { updateRuns(of: shard) }
+        runs.tick(now: now)
+        let applied = Int(context.metrics.appliedRecords - runWork.appliedRecords)
+        runWork = (
+            min(runWork.items, 0) + Self.itemsPerTick + Self.itemsPerRecord * applied, context.metrics.appliedRecords
+        )
+        stepRuns()
+    }
+
+    /// Sorts the items that this tick has left. Steps wait for the disk, so a tick alone would be too rare.
+    func stepRuns() {
+        guard runWork.items > 0 else { return }
+        let reserve = UInt64(context.configuration.logOptions.diskReserveBytes)
+        let room = isDiskFull ? 0 : max(freeBytes ?? 0, reserve) - reserve
+        runWork.items -= runs.step(items: runWork.items, now: now, room: room)
+    }
+
+    private func report(_ event: SortedRunEvent) {
+        switch event {
+        case .damaged(let name, let reason):
+            context.emit(.runDamaged, of: name.shard, ["file": "\(FileName.run(name))", "reason": reason])
+        case .repaired(let name, let bytes):
+            context.emit(.runRepaired, of: name.shard, ["file": "\(FileName.run(name))", "fetched_bytes": "\(bytes)"])
+        case .notWritten(let name, let error):
+            context.emit(.runNotWritten, of: name.shard, ["file": "\(FileName.run(name))", "error": "\(error)"])
+        case .decidedTwice(let name, let ids):
+            // Stopping would not help: all replicas would stop at the same place for ever.
+            context.metrics.idsDecidedTwice += UInt64(ids)
+            context.emit(
+                .idDecidedTwice, of: name.shard,
+                ["file": "\(FileName.run(name))", "ids": "\(ids)", "action": "suanpan audit"])
+        }
+    }
+
+    /// The connected nodes whose replicas of a shard say that they have all sorted runs.
+    func peersWithAllRuns(of group: Group) -> [NodeID] {
+        reachableMembers(of: group).filter { links.peer($0)?.hasAllRuns(of: group.shard) == true }
+    }
+}
+
+extension ClearingShard {
+    func runs(_ kind: SortedRunKind) -> SortedRunSet { kind == .ids ? idRuns : refundRuns }
+
+    var missingRunRecords: UInt64 {
+        max(idRuns.missing(below: ledger.border), refundRuns.missing(below: ledger.border))
+    }
+    var runBacklog: Int { max(idRuns.backlog, refundRuns.backlog) }
+}
