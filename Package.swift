@@ -110,8 +110,8 @@ let sources: [Target] = [
         "Verification/Simulation", imports: "Audit", "Backup", "ClearingModel", "ClientCore", "Engine", "FileFormats",
         "Growth", "Ledger", "LogStore", "Raft", "Settlement", "Text", "Wire", "DequeModule"),
     program(
-        "Verification/simulator", imports: "CPlatform", "ClearingModel", "CommandSupport", "Configuration", "Faults",
-        "Simulation", "Text", "ArgumentParser"),
+        "Verification/simulator", imports: "CPlatform", "ClearingModel", "CommandSupport", "Simulation", "Text",
+        "ArgumentParser"),
     program(
         "Verification/microbench", imports: "CPlatform", "ClearingModel", "ClientCore", "Engine", "Ledger", "LogStore",
         "Raft", "TLS", "Wire", "NIOCore"),

@@ -52,7 +52,7 @@ def visit(program, cluster, run):
         time.sleep(0.1)
     time.sleep(SECONDS / 2)
     began = time.monotonic()
-    paid = command(*"pay --debtor 17 --creditor 2 --amount 1.00 --authorise --wait 5s --json".split())
+    paid = command(*"pay --debtor 17 --creditor 2 --amount 1.00 --authorise --json".split())
     seconds = time.monotonic() - began
     print(*json.loads(command("cluster", "status", "--json").stdout)["reasons"], sep="\n", file=sys.stderr)
     # A simulated bank declines some payments, which is an answer too.

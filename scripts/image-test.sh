@@ -51,6 +51,7 @@ podman load --quiet --input .build/kubernetes/image.tar >/dev/null
 
 start
 expect "the user" 10001 "$(podman exec suanpan id -u)"
+podman exec suanpan test -s /usr/local/share/doc/suanpan/licences/duckdb.txt || fail "the image lacks the licences"
 payment=$(suanpan pay --debtor 17 --creditor 2 --amount 52.00 --json)
 id=$(jq -r .id <<<"$payment")
 expect "a payment" accepted "$(jq -r .outcome <<<"$payment")"

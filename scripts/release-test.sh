@@ -1,15 +1,18 @@
 #!/usr/bin/env bash
 # Tries the files that `make release` has left in .build/dist, each in a bare Debian 12 without Swift. Needs root.
 #
-#   release-test.sh           all three parts
+#   release-test.sh           all four parts
+#   release-test.sh licences  the archive and the package have the licence texts of what the program contains
 #   release-test.sh lint      lintian judges the package, and mandoc the man pages; the symbols must fit the program
 #   release-test.sh package   the package is installed, clears a payment, and is purged without a loss of data
 #   release-test.sh archive   a plain user unpacks the archive, and runs the demo
 set -euo pipefail
 cd "$(dirname "$0")/.."
 fail() { echo "release test: $*" >&2; exit 1; }
-[ $# -gt 0 ] || set -- lint package archive
-for part; do [[ $part =~ ^(lint|package|archive)$ ]] || fail "usage: $0 [lint] [package] [archive]"; done
+[ $# -gt 0 ] || set -- licences lint package archive
+for part; do
+    [[ $part =~ ^(licences|lint|package|archive)$ ]] || fail "usage: $0 [licences] [lint] [package] [archive]"
+done
 [ "$(id -u)" = 0 ] || fail "only root can make the bare Debian"
 dist=$PWD/.build/dist
 [ -e "$dist/SHA256SUMS" ] || fail "there is no release: run 'make release'"
@@ -48,6 +51,23 @@ new_debian() {
     printf 'APT::Get::Assume-Yes true;\nAPT::Install-Recommends false;\n' >"$root/etc/apt/apt.conf.d/test"
     install -D -m 644 -t "$root/dist" "$dist"/*.deb "$dist"/*.tar.gz
     as root <<<'useradd --create-home alice'
+}
+
+test_licences() {
+    local files=$work/licences texts=$work/licences/share/doc/suanpan/licences icu name
+    mkdir "$files"
+    tar -xf "$dist"/*.tar.gz -C "$files" --strip-components=1
+    dpkg-deb --extract "$dist"/*.deb "$files"
+    diff -r "$texts" "$files/usr/share/doc/suanpan/licences" || fail "the package and the archive have other licences"
+    # A new toolchain may bring a new ICU, whose licence names other parts.
+    icu=$(grep -aoP -m 1 'icudt\K\d+' "$files/bin/suanpan" | sort -u) || fail "the program has no ICU any more"
+    for name in "icu-$icu.txt" swift-nio/Sources/CNIOLLHTTP/LICENSE swift-nio/NOTICE.txt \
+        $(grep -oP '^  \K\S+' scripts/licences/README.txt); do
+        grep -qsi copyright "$texts/$name" || fail "the licence $name is missing: see scripts/licences"
+    done
+    for name in $(grep -oP '"identity" ?: "\K[^"]+' Package.resolved); do
+        [ -n "$(find "$texts" -ipath "$texts/$name/LICENSE*" -size +0)" ] || fail "the package $name has no licence"
+    done
 }
 
 test_lint() {

@@ -73,9 +73,11 @@ add_documents() {
     tar --create --directory docs --exclude __pycache__ --exclude '.[a-z]*' . | tar -xC "$manual"
     cp -r CHANGELOG.md cluster/Dockerfile cluster/helm scripts/debian/copyright "$manual"
 
-    # The program contains the packages and Swift's own libraries.
+    # The program contains the packages and Swift's own libraries. scripts/licences has the texts that neither ships.
+    cp scripts/licences/* "$manual/licences"
     toolchain=$(swift -print-target-info | sed -n 's|.*"runtimeResourcePath": "\(.*\)/lib/swift".*|\1|p')
     cp "$toolchain/share/swift/LICENSE.txt" "$manual/licences/swift.txt"
+    sed '\|\*/|q' "$toolchain/lib/swift/_FoundationCShims/uuid.h" >"$manual/licences/uuid.txt"
     (cd $checkouts && find . -type f \( -name 'LICENSE*' -o -name 'NOTICE*' \) \
         -exec install -D -m 644 {} "$manual/licences/{}" \;)
 }

@@ -13,7 +13,7 @@ slices=(
 )
 
 # The tests with real processes, as patterns for their ids. `nodes` has all that no other slice has.
-essential='commandsOfAPage|/(RealProcesses|(Help|Command|Option|Backup|Disk)Tests)\.swift'
+essential='commandsOfThePagesForNewcomers|/(RealProcesses|(Help|Command|Option|Backup|Disk)Tests)\.swift'
 failover='/FailoverTests\.swift'
 timed='\.TimedProcesses/'
 examples='/(Example|ExperimentExample|DemoTerminal)Tests\.swift'

@@ -25,7 +25,7 @@ extension RealProcesses {
         func submit(_ amount: Int, by number: String) throws -> Outcome {
             try cluster.run(
                 "pay", "--debtor", "17", "--account", "41", "--creditor", "1", "--amount", yuan(amount),
-                "--agreement", number, "--authorise", "--wait", "20s", "--json")
+                "--agreement", number, "--authorise", "--timeout", "20s", "--json")
         }
         try submit(5_001, by: number).expect(1, "accountLimitExceeded")
         for unknown in [1, 0, 1 << 62, 1 << 62 + 5] { try submit(1, by: "\(unknown)").expect(1, "agreementMissing") }
@@ -46,7 +46,7 @@ extension RealProcesses {
         let sign = ["sign", "--debtor", "17", "--account", "42", "--json"]
         try agreement(sign + ["--until", "20201231"]).expect(1, "this day is over")
         let second = try #require(try agreement(sign).json["agreement"] as? String)
-        let resume = ["payment", "resume", failed, "--wait", "20s", "--json", "--agreement", second]
+        let resume = ["payment", "resume", failed, "--timeout", "20s", "--json", "--agreement", second]
         try cluster.run("payment", "resume", failed, "--from", "17:42").expect(64, "missing: --agreement")
         #expect(try cluster.run(resume).json["outcome"] as? String == "agreementMissing")
         #expect(try cluster.run(resume + ["--from", "17:42"]).json["outcome"] as? String == "accepted")
@@ -109,7 +109,7 @@ extension RealProcesses {
         let failed = institution.id(5, at: 20)
         try cluster.run(
             "pay", "--id", failed, "--creditor", "3", "--amount", "1.00", "--agreement", "78", "--authorise",
-            "--response-timeout", "20s", "--wait", "20s"
+            "--response-timeout", "20s", "--timeout", "20s"
         ).expect(1, "MD01")
         // A refused debit does not become the only payment that may replace the failed one.
         let resumes = #""resumes": "\#(failed)", "#

@@ -40,13 +40,18 @@ extension RealProcesses {
         try cluster.mustRun([
             "participants", "import", cluster.file("m.csv", header + "1,17,payments,9000,9000,16000\n"),
         ])
-        let outcomes = try zip(
-            UInt64(1)..., ["--authorise", "--authorise-creditor", "--authorise-creditor", "--authorise-creditor"]
-        ).map {
-            let options = ["pay", "--json", $1, "--response-timeout", "10m"]
-            return try cluster.run(options + Payment(sequence: $0).arguments).json["outcome"] as? String
+        func pay(_ sequence: UInt64, _ flag: String) -> [String] {
+            ["pay", "--json", flag, "--response-timeout", "10m"] + Payment(sequence: sequence).arguments
         }
-        #expect(outcomes == ["reserved", "reserved", "reserved", "permissionLimitExceeded"])
+        for (sequence, flag) in zip(UInt64(1)..., ["--authorise", "--authorise-creditor", "--authorise-creditor"]) {
+            let payer = try cluster.start(pay(sequence, flag) + ["--timeout", "10m"])
+            try payer.awaitWhileRunning("the reservation") { payer.error.contains("awaiting authorisation") }
+            payer.signal(SIGINT)
+            _ = try payer.wait()
+        }
+        let fourth = try cluster.run(pay(4, "--authorise-creditor"))
+        #expect(fourth.json["outcome"] as? String == "permissionLimitExceeded", "\(fourth)")
+        #expect(try cluster.run(pay(1, "--authorise") + ["--timeout", "200ms", "--currency", "CNY"]).code == 2)
         let listed = try cluster.mustRun(["participants", "reservations", "17"])
         #expect(listed.error.contains("3 payments reserved, CNY 156.00 in all"), "\(listed)")
         let cancelled = try cluster.mustRun(["participants", "reservations", "--cancel", "17", "--instructing", "1"])
@@ -69,10 +74,8 @@ extension RealProcesses {
 
         // Bank 17 does not answer.
         let silent = Payment(sequence: 2, creditor: 2)
-        let open = try submit(silent, "--authorise")
-        #expect(open.code == 2 && open.json["outcome"] as? String == "reserved", "\(open)")
-        #expect(open.error.contains("awaiting authorisation by participant 17"), "\(open)")
-        let over = try submit(silent, "--authorise", "--wait", "20s")
+        let over = try submit(silent, "--authorise", "--timeout", "20s")
+        #expect(over.error.contains("awaiting authorisation by participant 17"), "\(over)")
         #expect(over.code == 1 && over.json["outcome"] as? String == "debtorTimeout", "\(over)")
         let silence = try story(silent)
         #expect(silence.code == 1 && silence.out.contains("debtorTimeout (AB11, retryable) at "), "\(silence)")
@@ -87,10 +90,10 @@ extension RealProcesses {
             try cluster.startBanks("--participants", "18", "--decline", "0"),
             try cluster.startBanks("--participants", "19", "--decline", "1:accountInsufficientFunds"),
         ]
-        let yes = try submit(Payment(debtor: 18, sequence: 1, creditor: 2), "--authorise", "--wait", "20s")
+        let yes = try submit(Payment(debtor: 18, sequence: 1, creditor: 2), "--authorise", "--timeout", "20s")
         #expect(yes.code == 0 && yes.json["outcome"] as? String == "accepted", "\(yes)")
         let refused = Payment(debtor: 19, sequence: 1, creditor: 2)
-        let no = try submit(refused, "--authorise", "--wait", "20s")
+        let no = try submit(refused, "--authorise", "--timeout", "20s")
         #expect(no.code == 1 && no.json["guidance"] as? String == "fund", "\(no)")
         let refusal = try story(refused)
         #expect(refusal.code == 1 && refusal.out.contains("accountInsufficientFunds (AM04, resumable)"), "\(refusal)")
@@ -105,7 +108,7 @@ extension RealProcesses {
         #expect(
             unauthorised.code == 1 && unauthorised.json["outcome"] as? String == "authorisationRequired",
             "\(unauthorised)")
-        #expect(try submit(Payment(debtor: 18, sequence: 3, creditor: 2), "--authorise", "--wait", "20s").code == 0)
+        #expect(try submit(Payment(debtor: 18, sequence: 3, creditor: 2), "--authorise", "--timeout", "20s").code == 0)
     }
 }
 

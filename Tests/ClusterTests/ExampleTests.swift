@@ -42,14 +42,16 @@ struct ExampleTests {
         #expect(shell.cluster.processes.isEmpty)
     }
 
-    @Test(arguments: ["README.md", "docs/getting-started.md"])
-    func commandsOfAPage(page: String) throws {
+    /// The tutorial finds the cluster that the README has left behind.
+    @Test func commandsOfThePagesForNewcomers() throws {
         defer { shell.end() }
-        let text = try String(contentsOfFile: "\(CommandHelp.repository)/\(page)", encoding: .utf8)
-        let blocks = text.matches(of: /(?s)```sh\n(.*?)```/).map { String($0.1) }
-        let commands = blocks.shellCommands.filter { $0.hasPrefix("suanpan ") }
-        #expect(!commands.isEmpty)
-        for command in commands { try shell.run(command) }
+        for page in ["README.md", "docs/getting-started.md"] {
+            let text = try String(contentsOfFile: "\(CommandHelp.repository)/\(page)", encoding: .utf8)
+            let blocks = text.matches(of: /(?s)```sh\n(.*?)```/).map { String($0.1) }
+            let commands = blocks.shellCommands.filter { $0.hasPrefix("suanpan ") }
+            #expect(!commands.isEmpty)
+            for command in commands { try shell.run(command) }
+        }
     }
 
     /// All commands run in one shell, which stops at the first failure.

@@ -97,7 +97,7 @@ extension RealProcesses {
         func pay(debtor: Int) throws -> Outcome {
             try cluster.run(
                 "pay", "--debtor", "\(debtor)", "--creditor", "2", "--amount", "1.00", "--currency", "CNY",
-                "--authorise", "--wait", "10s")
+                "--authorise")
         }
         try cluster.mustRun(["fault", "kill", "bank:17"])
         #expect(try cluster.status().banks?.authorising == 29)

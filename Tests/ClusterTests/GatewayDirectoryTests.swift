@@ -70,7 +70,7 @@ extension RealProcesses {
         #expect(try pay(3, 3_000, resumes).json["status"] as? String == "accepted")
 
         _ = try decline(5, by: "debtor", bank)
-        let resume = ["payment", "resume", "\(ids)-5", "--wait", "0s", "--json", "--amount"]
+        let resume = ["payment", "resume", "\(ids)-5", "--timeout", "1s", "--json", "--amount"]
         #expect(try cluster.run(resume + ["52.01"]).error.contains("--amount"))
         let next = try #require(try cluster.run(resume + ["10.00"]).json["id"] as? String)
         #expect(try bank.put("/v1/payments/\(next)/authorisation", #"{"approved": true}"#).status == 200)

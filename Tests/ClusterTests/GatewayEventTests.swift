@@ -17,11 +17,11 @@ extension RealProcesses {
         #expect(try payer.transfer("asked", 100, to: 3002, timeout: 20).outcome == "accepted")
         let bare = Payment(sequence: 7, creditor: 3002).arguments
         let declined = try cluster.run(
-            ["pay", "--json", "--authorise-creditor", "--response-timeout", "20s", "--wait", "20s"] + bare)
+            ["pay", "--json", "--authorise-creditor", "--response-timeout", "20s", "--timeout", "20s"] + bare)
         #expect(declined.json["outcome"] as? String == "debitDeclined", "\(declined)")
         let debit = Payment(debtor: 3002, sequence: 8).arguments
         let refused = try cluster.run(
-            ["pay", "--json", "--authorise", "--response-timeout", "20s", "--wait", "20s"] + debit)
+            ["pay", "--json", "--authorise", "--response-timeout", "20s", "--timeout", "20s"] + debit)
         #expect(refused.json["outcome"] as? String == "debitDeclined", "\(refused)")
         #expect(try payer.transfer("huge", 900_000_000_000, to: 3002).outcome == "insufficientFunds")
         #expect(

@@ -57,7 +57,7 @@ extension RealProcesses {
         let bank = try cluster.addToGateway(18)
         #expect(try bank.pay("1").json["status"] as? String == "accepted")
         let debit = try cluster.run(
-            ["pay", "--authorise", "--wait", "20s"] + Payment(debtor: 18, sequence: 1, amount: 50_000).arguments)
+            ["pay", "--authorise", "--timeout", "20s"] + Payment(debtor: 18, sequence: 1, amount: 50_000).arguments)
         #expect(debit.code == 1 && debit.out.contains("debtorTimeout"), "\(debit)")
         let load = try cluster.run("load", "--rate", "500", "--for", "1s", "--mix", "transfers")
         #expect([0, 3].contains(load.code), "\(load)")

@@ -28,7 +28,7 @@ extension TimedProcesses {
         #expect(try await cluster.connect(as: 1).pay(debit).outcome == .accepted)
         let id = "\(debit.id)"
         let large = Payment(sequence: 1, creditor: 2, amount: 100_001)
-        let declined = try cluster.run(["pay", "--authorise", "--wait", "20s"] + large.arguments)
+        let declined = try cluster.run(["pay", "--authorise", "--timeout", "20s"] + large.arguments)
         #expect(declined.code == 1 && declined.out.contains("accountLimitExceeded"), "\(declined)")
 
         // The creditor sees the whole payment, and a stranger nothing.

@@ -81,7 +81,7 @@ extension RealProcesses {
         func pay(round: Int) async throws {
             let sequence = UInt64(round)
             let debit = Payment(sequence: sequence, creditor: 2, amount: 300_000)
-            try cluster.mustRun(["pay", "--authorise", "--wait", "20s"] + debit.arguments)
+            try cluster.mustRun(["pay", "--authorise", "--timeout", "20s"] + debit.arguments)
             let sale = Payment(debtor: 3006, instructing: 3002, sequence: sequence, creditor: 2, amount: 900)
             try cluster.mustRun(["pay", "--card", "tok_visitor"] + sale.arguments)
             let id = Payment(debtor: 3003, instructing: 3003, sequence: sequence).id

@@ -49,7 +49,7 @@ struct OptionTests {
             let outcome = try run(["chaos"] + arguments)
             #expect(outcome.code == code && outcome.error.contains(says), "\(outcome)")
         }
-        let list = try run(["chaos", "list"])
+        let list = try run(["chaos", "list", "--all"])
         #expect(list.code == 0 && list.out.contains("central-bank-outage"), "\(list)")
         let plan = try run(["chaos", "run", "--dry-run", "--seed", "7"])
         let again = try run(["chaos", "run", "--dry-run", "--seed", "7"])

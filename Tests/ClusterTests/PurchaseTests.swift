@@ -17,13 +17,13 @@ extension RealProcesses {
         ]
         func fail(_ sequence: UInt64) throws -> String {
             let payment = Payment(debtor: 19, sequence: sequence, creditor: 2)
-            let failed = try cluster.run(["pay", "--json", "--authorise", "--wait", "20s"] + payment.arguments)
+            let failed = try cluster.run(["pay", "--json", "--authorise", "--timeout", "20s"] + payment.arguments)
             #expect(failed.code == 1 && failed.json["repairedBy"] as? String == "payer", "\(failed)")
             #expect(failed.json["resumableUntil"] as? Int ?? 0 > 0, "\(failed)")
             return "\(payment.id)"
         }
         func resume(_ id: String, _ options: String...) throws -> Child {
-            try cluster.start(["payment", "resume", id, "--wait", "20s", "--json"] + options)
+            try cluster.start(["payment", "resume", id, "--timeout", "20s", "--json"] + options)
         }
         let first = try fail(1)
         #expect(try cluster.run("payment", first).out.contains("then run 'suanpan payment resume \(first)"))
@@ -133,11 +133,11 @@ extension RealProcesses {
             try cluster.startBanks("--participants", "19", "--decline", "1:accountBlocked"),
         ]
         let payment = Payment(debtor: 19, sequence: 1, creditor: 2)
-        #expect(try cluster.run(["pay", "--authorise", "--wait", "20s"] + payment.arguments).code == 1)
+        #expect(try cluster.run(["pay", "--authorise", "--timeout", "20s"] + payment.arguments).code == 1)
         let named = Payment(debtor: 18, sequence: 7, creditor: 2)
         try cluster.send([.note(payment.id, resumedBy: named.id)])
 
-        let resumed = try cluster.run("payment", "resume", "\(payment.id)", "--from", "18:42", "--wait", "3s")
+        let resumed = try cluster.run("payment", "resume", "\(payment.id)", "--from", "18:42", "--timeout", "3s")
         #expect(resumed.code == 0 && resumed.error.contains("\(named.id) has replaced it"), "\(resumed)")
         // The payment that was named can never be paid any more.
         #expect(try cluster.submit(named).json["outcome"] as? String == "voided")

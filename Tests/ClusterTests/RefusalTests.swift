@@ -13,6 +13,7 @@ extension RealProcesses {
 
         let twice = try cluster.run("cluster", "up", "--allow-faults")
         #expect(twice.code == 1 && twice.failure == .alreadyRunning, "\(twice)")
+        try cluster.run("cluster", "purge").expect(1, "still runs: stop it first")
 
         let ports = try [2, 3].map { try cluster.node($0).listener }
         try cluster.down()

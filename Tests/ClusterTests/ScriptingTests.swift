@@ -15,7 +15,7 @@ extension RealProcesses {
         let day = Payment(sequence: 1).id.day.compactText
         let id = "17-1-\(day)-INV42"
         for status in ["decided", "duplicate"] {
-            let paid = try json("pay --id \(id) --creditor 2 --amount 52.00 --wait 0ms")
+            let paid = try json("pay --id \(id) --creditor 2 --amount 52.00")
             #expect(paid["id"] as? String == id && paid["status"] as? String == status)
         }
         #expect(try json("payment \(id)")["refunded"] as? Int == 0)

@@ -297,7 +297,7 @@ extension RealProcesses {
         #expect(try cluster.mustRun(["participants", "position", "41"]).out.contains(" JPY 3,800\n"))
         for (arguments, says) in [
             (["pay", "--debtor", "17", "--creditor", "2", "--amount", "5200"], "or 52.00 for 5200 minor units"),
-            (["pay", "--debtor", "99", "--creditor", "2", "--amount", "52.00"], "give --currency"),
+            (["pay", "--debtor", "99", "--creditor", "2", "--amount", "52.00"], "the debtor is unknown"),
             (["participants", "fund", "41", "52.00"], "JPY has no decimals"),
             (["participants", "fund", "17", "52.00", "--currency", "EUR"], "participant 17 has the currency CNY"),
         ] {

@@ -64,6 +64,21 @@ struct TrafficTests {
         for name in ["payments", "rejections", "banks", "clearing"] { #expect(html(name).contains("class='old'")) }
     }
 
+    @Test func refusalsLowerTheAvailabilityAndNotTheUptime() throws {
+        var (state, snapshot) = (ConsoleState(), try ScriptedCluster().snapshot())
+        snapshot.status.gateways = []
+        state.update(snapshot)
+        for second: UInt64 in [0, 10] {
+            var lines = snapshot.status.shards.map {
+                "suanpan_shard_available_seconds_total{shard=\"\($0.id)\"} \(second)\n"
+            }
+            lines.append("suanpan_decisions_total{outcome=\"accepted\"} \(3 * second)\n")
+            lines.append("suanpan_shard_failed_payments_total{shard=\"1\",cause=\"refused\"} \(second)\n")
+            state.update([1: NodeMeters(lines.joined())], time: second * 1_000_000_000)
+        }
+        #expect(state["health"].contains("Uptime, last 30 s 100%") && state["health"].contains("availability 75%"))
+    }
+
     @Test(arguments: [1, 2], ["stopped", "paused"])
     func aGatewayThatIsDownShows(count: Int, word: String) throws {
         var (state, snapshot) = (ConsoleState(), try ScriptedCluster().snapshot())

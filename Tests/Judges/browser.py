@@ -133,7 +133,7 @@ def settle(browser):
 
 def require_one_screen(browser):
     """All that somebody watches during a kill is in sight without scrolling."""
-    for words in ["Throughput", "End-to-end latency p50", "Availability"]:
+    for words in ["Throughput", "End-to-end latency p50", "Uptime and availability"]:
         see(browser, "#charts h3", words)
     for part in ["#faults", "#health", "#map", "#charts", "#events"]:
         end = browser.execute_script("""scrollTo(0, 0);

@@ -223,7 +223,7 @@ def invented_series():
         ({"suanpan_loop_cpu_seconds_total{}": "0 30"}, {"Event loop load": 0.25}),
         # Without the rules, and with them.
         (alive, {"Critical alerts": None}),
-        (alive | {"cluster:suanpan_availability:ratio{}": "1 1",
+        (alive | {"cluster:suanpan_uptime:ratio{}": "1 1",
                   "ALERTS{alertstate='pending',severity='critical'}": "1 1",
                   "ALERTS{alertstate='firing',severity='warning'}": "1 1"},
          {"Critical alerts": 0, "Warnings": 1}),

@@ -133,7 +133,7 @@ done
 "$suanpan" load --rate 200 --for 15s >"$work/load.log" 2>&1 || fail "the small load failed. See $work/load.log"
 fired=$(query "last_over_time(ALERTS{alertstate='firing'}[10m])")
 [ -z "$fired" ] || fail "alerts fire although the cluster is healthy:"$'\n'"$fired"
-await "full availability" finds "cluster:suanpan_availability:ratio == 1"
+await "full service" finds "cluster:suanpan_service_level:ratio == 1"
 await_alerts NoBackup
 "$suanpan" backup "$work/backup" --admin "$backup_address" >"$work/backup.log" 2>&1 &
 started+=($!)
@@ -170,8 +170,8 @@ rm "$SUANPAN_DIR/gateway/exchanges.sqlite"
 await_alerts ProviderDown
 # Two of three cities.
 "$suanpan" fault kill 1,2,3,4 >/dev/null
-await_alerts NoLeader NodeDown GatewayCheckFailing GatewayBehind BackupBehind AvailabilityBurn
-await "no availability" finds "cluster:suanpan_availability:ratio == 0"
+await_alerts NoLeader NodeDown GatewayCheckFailing GatewayBehind BackupBehind ErrorBudgetBurn
+await "no uptime" finds "cluster:suanpan_uptime:ratio == 0"
 "$suanpan" cluster down >/dev/null
 kill "$exporter"
 await_alerts GatewayDown ExportBehind
@@ -203,7 +203,7 @@ await_alerts CreditsDelayed WindowNotClosing
 "$suanpan" fault heal >/dev/null
 "$suanpan" fault clock all --ahead 5m >/dev/null
 "$suanpan" pay --debtor 17 --instructing 1 --creditor 2 --amount 0.01 --currency CNY --authorise \
-    --response-timeout 5s >/dev/null 2>&1 || true
+    --response-timeout 7s --timeout 2s >/dev/null 2>&1 || true
 "$suanpan" fault heal >/dev/null
 "$suanpan" fault disk all --full >/dev/null
 await_alerts LedgerTimeAhead TimeoutsStopped

@@ -255,7 +255,7 @@ tests:
         eval_time: 200m
         exp_samples: []
 
-  # Availability. In the cluster "dying", one of two replicas dies after a minute, and the other one then has no leader,
+  # Error budget. In the cluster "dying", one of two replicas dies after a minute, and the other one then has no leader,
   # until it dies too. In "cut", only one replica is cut off. In "blaming", a fifth of the payments are bank time-outs.
   - interval: 15s
     input_series:
@@ -280,14 +280,14 @@ tests:
       - {series: 'suanpan_decisions_total{cluster="blaming", outcome="accepted"}', values: 0+60x80}
       - {series: 'suanpan_decisions_total{cluster="blaming", outcome="reserved"}', values: 0+75x80}
     promql_expr_test:
-      - expr: &percent round(100 * cluster:suanpan_availability:ratio)
+      - expr: &percent round(100 * cluster:suanpan_service_level:ratio)
         eval_time: 75s
         exp_samples: &shares
           - {labels: '{cluster="dying"}', value: 0}
           - {labels: '{cluster="cut"}', value: 100}
           - {labels: '{cluster="blaming"}', value: 80}
       - {expr: *percent, eval_time: 19m, exp_samples: *shares}
-      - expr: count by (cluster) (ALERTS{alertname="SuanpanAvailabilityBurn", alertstate="firing"})
+      - expr: count by (cluster) (ALERTS{alertname="SuanpanErrorBudgetBurn", alertstate="firing"})
         eval_time: 5m
         exp_samples:
           - {labels: '{cluster="dying"}', value: 1}

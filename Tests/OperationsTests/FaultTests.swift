@@ -42,6 +42,27 @@ struct FaultTests {
         #expect(clients.faults(of: 1).areClientsPartitioned && !clients.faults(of: 2).areClientsPartitioned)
     }
 
+    @Test func faultsReadWellInAReport() throws {
+        let both = Target.list([NodeID(1), NodeID(2)])
+        let texts: [Fault: String] = [
+            .kill(one): "kill of node 1, which led 4 shards",
+            .pause(both): "pause of nodes 1, 2, which led 4 shards, for 1.5 s",
+            .restart(one): "restart of node 1",
+            .disk(both, .full): "full disks of nodes 1, 2, for 1.5 s",
+            .disk(one, .failSync(5)): "failing disk of node 1 (at sync number 5), for 1.5 s",
+            .clock(two, milliseconds: -7_200_000): "clock of node 2 set 2 h behind, for 1.5 s",
+            .slow(.around(two), .init(delayMilliseconds: 50, bytesPerSecond: 500_000)):
+                "latency of 50 ms and limit of 500,000 bytes a second between node 2 and all others, for 1.5 s",
+            .insideGateways(.init(.delayResponse(milliseconds: 31_000), count: 1)):
+                "1 late response (31 s) at the gateway",
+            .insideGateways(.init(.repeatEvents, count: nil)): "repeated events at the gateway, for 1.5 s",
+        ]
+        for (fault, text) in texts { #expect(try active([fault])[0].text(lasting: 1.5, led: 4) == text) }
+        let kill = try active([.kill(one)])[0]
+        #expect(kill.text(lasting: 1, led: 1).hasSuffix("led 1 shard"))
+        #expect(kill.text(lasting: 1, led: 0).hasSuffix("led no shard"))
+    }
+
     @Test func aRingLeavesTheNeighbours() throws {
         let ring = try active([.partition(.ring)])
         #expect(silence(of: 1, ring) == [[3, 4], [3, 4]])

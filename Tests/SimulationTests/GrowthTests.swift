@@ -14,7 +14,7 @@ struct GrowthTests {
         adjust(&parameters)
         let story = Story(World(parameters: parameters))
         #expect(story.result.violation == nil, "\(story.result.latest.joined(separator: "\n"))")
-        #expect(story.result.verdict == .valid && story.result.idle.isEmpty)
+        #expect(story.result.verdict == .valid)
         return story
     }
 
@@ -31,10 +31,9 @@ struct GrowthTests {
 
     @Test("moves from three nodes to three others, and takes a dropped id back")
     func replacesAllNodes() {
-        func nodes(_ ids: ClosedRange<UInt32>) -> FaultAim { FaultAim(.these(ids.map { NodeID($0) })) }
         let faults = [
-            PlannedFault(number: 1, kind: .addNode, at: 1_000_000, lasts: 0, aim: nodes(4...6)),
-            PlannedFault(number: 2, kind: .decommission, at: 0, after: 1, lasts: 0, aim: nodes(1...3)),
+            PlannedFault(number: 1, kind: .addNode, at: 1_000_000, lasts: 0, targets: [3, 4, 5]),
+            PlannedFault(number: 2, kind: .decommission, at: 6_000_000, lasts: 0, targets: [0, 1, 2]),
             PlannedFault(number: 3, kind: .comeBack, at: 15_000_000, lasts: 0, node: 0),
         ]
         let story = run(faults, seconds: 20) { $0.mayLoseNodes = false }

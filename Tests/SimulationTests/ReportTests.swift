@@ -1,28 +1,10 @@
 import Foundation
 import SuanpanSimulation
-import SuanpanTestKit
 import Testing
 
 @Suite("A simulation that fails")
 struct ReportTests {
-    private let directory = TemporaryDirectory()
-
-    /// The options for a world that fails with any seed: two of three disks are lost, and nobody recovers the cluster.
-    private func failingWorld() throws -> [String] {
-        let file = "\(directory.path)/scenario.yaml"
-        let text = """
-            version: 1
-            name: test
-            cluster: {nodes: 3, shards: 1}
-            faults:
-              - {at: 5s, wipe: 1, for: 5s}
-              - {at: 6s, wipe: 2, for: 5s}
-              - {at: 7s, pause: 3, for: 1s}
-
-            """
-        try text.write(toFile: file, atomically: true, encoding: .utf8)
-        return ["--scenario", file]
-    }
+    private let world = ["--failing"]
 
     private func expectReport(_ run: Simulator.Result, repeatedBy options: [String]) throws {
         let text = run.text
@@ -40,17 +22,15 @@ struct ReportTests {
 
     @Test("says which rule, with which parameters, after which events, and how to repeat it; in a sweep too")
     func report() throws {
-        let world = try failingWorld()
         let sweep = try Simulator().run(world + ["--count", "3", "--stop-at-first", "--workers", "1"])
         try expectReport(sweep, repeatedBy: world + ["--seed", "1"])
         #expect(sweep.text.contains("VIOLATION seed 1: Liveness") && !sweep.text.contains("seed 2"))
-        try expectReport(Simulator().run(world), repeatedBy: world + ["--seed", "1"])
+        try expectReport(Simulator().run(world + ["--seed", "1"]), repeatedBy: world + ["--seed", "1"])
     }
 
     @Test("is shrunk: faults are left out, and what is left fails in the same way")
     func shrink() throws {
-        let world = try failingWorld()
-        let shrunk = try Simulator().run(world + ["--shrink"])
+        let shrunk = try Simulator().run(world + ["--seed", "1", "--shrink"])
         #expect(shrunk.text.matches(of: /needed: #\d (\w+)/).map(\.output.1) == ["wipe", "wipe"], "\(shrunk.text)")
         let options = world + ["--seed", "1", "--without", "3"]
         try expectReport(shrunk, repeatedBy: options)

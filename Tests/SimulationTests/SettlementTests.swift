@@ -82,9 +82,9 @@ struct SettlementTests {
         let placements = World(parameters: parameters).topology.placements
         let nodes = placements[2].nodes
         try #require(Set(nodes).isDisjoint(with: placements[0].nodes + placements[1].nodes))
-        let kill = PlannedFault(
-            number: 1, kind: .kill, at: 3_000_000, lasts: 25_000_000, aim: FaultAim(.these(nodes)))
-        parameters.scenario = [kill]
+        parameters.scenario = nodes.map { Int($0.rawValue) }.map {
+            PlannedFault(number: $0, kind: .kill, at: 3_000_000, lasts: 25_000_000, node: $0 - 1)
+        }
         let story = run(parameters)
         let begun = try #require(story.lines("killed").first).at
         let settled = settlements(story)

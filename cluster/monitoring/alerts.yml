@@ -1,7 +1,7 @@
 # Made by 'suanpan cluster generate monitoring' for Suanpan <%version%> and cluster <%cluster%>.
 # <%! The comment above each alert goes into docs/reference/metrics.md. %>
 groups:
-  - name: suanpan-availability
+  - name: suanpan-service-level
     rules:
       # The share of the last scrape interval in which a shard could decide payments. A replica that is cut off knows
       # less than the others, so the highest share counts. A shard whose nodes are all down has 0.
@@ -11,15 +11,17 @@ groups:
           and suanpan_shard_available_seconds_total) or 0 * group by (cluster, shard)
           (last_over_time(suanpan_shard_available_seconds_total[5m]) or shard:suanpan_available:ratio and on (cluster)
           up) unless on (cluster, shard) suanpan_shard_available_seconds_total"
-      # The share of the payments that were served, of those that reached a leader. A decline is served.
+      # Uptime: that share of the time, averaged over the shards.
+      - record: cluster:suanpan_uptime:ratio
+        expr: "avg by (cluster) (shard:suanpan_available:ratio)"
+      # Availability: the share of the payments that were served, of those that reached a leader. A decline is served.
       - record: cluster:suanpan_served:ratio
         expr: "clamp_min(1 - sum by (cluster) (rate(suanpan_shard_failed_payments_total[1m])) / (sum by (cluster)
           (rate(suanpan_decisions_total{outcome!~'reserved|noted|notReserved|notFailed'}[1m]) or
           rate(suanpan_shard_failed_payments_total{cause='refused'}[1m])) > 0), 0)"
       # The lower of both. No node can count the payments that reach no leader, so the time stands for those.
-      - record: cluster:suanpan_availability:ratio
-        expr: "cluster:suanpan_served:ratio < avg by (cluster) (shard:suanpan_available:ratio) or avg by (cluster)
-          (shard:suanpan_available:ratio)"
+      - record: cluster:suanpan_service_level:ratio
+        expr: "cluster:suanpan_served:ratio < cluster:suanpan_uptime:ratio or cluster:suanpan_uptime:ratio"
   - name: suanpan
     rules:
       # a ledger's sums do not match: a bug
@@ -163,23 +165,23 @@ groups:
           summary: "Shard {{ $labels.shard }} has no leader. Its payments wait."
           remedy: "Start the stopped nodes. This command names them: suanpan cluster status<%dir%>"
           runbook: "docs/operating/runbook.md#a-shard-has-no-leader"
-      # the error budget of 99.99% availability burns 14.4 times too fast over an hour, or 6 times over six hours
-      - alert: SuanpanAvailabilityBurn
+      # the error budget of a 99.99% service level burns 14.4 times too fast over an hour, or 6 times over six hours
+      - alert: SuanpanErrorBudgetBurn
         # These rates and windows are those of the Site Reliability Workbook, chapter 5. They have used 2% and 5% of
         # the budget of 30 days. The short windows end the alert soon after the cause. The counts are the share of
         # a window that has samples, so that a new cluster has the budget of the whole window.
-        expr: "(1 - avg_over_time(cluster:suanpan_availability:ratio[1h])) *
-          count_over_time(cluster:suanpan_availability:ratio[1h:15s]) / 240 > 14.4 * 0.0001 and
-          1 - avg_over_time(cluster:suanpan_availability:ratio[5m]) > 14.4 * 0.0001 or
-          (1 - avg_over_time(cluster:suanpan_availability:ratio[6h])) *
-          count_over_time(cluster:suanpan_availability:ratio[6h:1m]) / 360 > 6 * 0.0001 and
-          1 - avg_over_time(cluster:suanpan_availability:ratio[30m]) > 6 * 0.0001"
+        expr: "(1 - avg_over_time(cluster:suanpan_service_level:ratio[1h])) *
+          count_over_time(cluster:suanpan_service_level:ratio[1h:15s]) / 240 > 14.4 * 0.0001 and
+          1 - avg_over_time(cluster:suanpan_service_level:ratio[5m]) > 14.4 * 0.0001 or
+          (1 - avg_over_time(cluster:suanpan_service_level:ratio[6h])) *
+          count_over_time(cluster:suanpan_service_level:ratio[6h:1m]) / 360 > 6 * 0.0001 and
+          1 - avg_over_time(cluster:suanpan_service_level:ratio[30m]) > 6 * 0.0001"
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "Lately the network has been {{ $value | humanizePercentage }} unavailable. Its budget is 0.01%."
+          summary: "Uptime or availability has lately lacked {{ $value | humanizePercentage }}. The budget is 0.01%."
           remedy: "See which shards, in the dashboard, and what is wrong now: suanpan cluster status<%dir%>"
-          runbook: "docs/operating/monitoring.md#availability"
+          runbook: "docs/operating/monitoring.md#the-error-budget"
       # the cluster sheds load
       - alert: SuanpanOverloaded
         expr: "sum by (cluster) (rate(suanpan_refusals_total{reason=~'overloaded|tooManyConnections'}[1m])) > 0"

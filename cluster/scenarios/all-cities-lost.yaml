@@ -1,5 +1,5 @@
-# All three cities lose their disks at once. An operator restores the backup into the empty nodes. The last second or
-# two of payments are lost; subscribers must be told, and settlement must go on.
+# All disks are lost, and a backup is restored.
+# The last second or two of payments are lost; subscribers must be told, and settlement must go on.
 version: 1
 name: all-cities-lost
 cluster: {nodes: 3, shards: 6}

@@ -1,3 +1,4 @@
+# All nodes crash at once, and then lose power.
 # nats-io/nats-server#7564: messages were confirmed before they were on a disk. They were lost when several nodes ended
 # at the same time.
 version: 1

@@ -1,3 +1,4 @@
+# Messages pass in only one direction.
 # cockroachdb/cockroach#92991: a node lost its network in one direction only. Writes to its data waited for 30 s, until
 # they timed out. They waited less when the node lost both directions.
 version: 1

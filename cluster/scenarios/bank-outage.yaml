@@ -1,6 +1,6 @@
+# The largest bank stops responding.
 # Zengin, October 2023: the relay computers of ten Japanese banks failed, and five million transfers were delayed. Here
-# the largest bank stops responding, and its payments are rejected. Outages, latency and late payments are those of the
-# other banks.
+# the silent bank's payments are rejected. Outages, latency and late payments are those of the other banks.
 version: 1
 name: bank-outage
 cluster: {nodes: 3, shards: 6}

@@ -1,3 +1,4 @@
+# The central bank stops settling windows.
 # TARGET2, October 2020: the settlement system of the euro area was down for ten hours. Here no window is settled for
 # six seconds. Payments must go on meanwhile, and every window must be settled afterwards.
 version: 1

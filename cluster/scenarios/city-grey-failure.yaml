@@ -1,3 +1,4 @@
+# A city's links turn slow, and keep breaking.
 # Visa, June 2018: a switch in one of two data centres failed only in part. The broken side still sent messages to the
 # other one, and slowed it down. 5.2 million payments failed in ten hours.
 version: 1

@@ -1,5 +1,5 @@
-# TSB, April 2018: the bank moved its customers to a new platform over a weekend, and many could not pay for weeks. Here
-# a whole city is replaced by another one while payments go on.
+# A new city replaces an old one under load.
+# TSB, April 2018: the bank moved its customers to a new platform over a weekend, and many could not pay for weeks.
 version: 1
 name: city-moves
 cluster: {nodes: 3, shards: 6}

@@ -1,3 +1,4 @@
+# A city is cut off from the other two.
 # GitHub, October 2018: a data centre lost its connection to the others for 43 seconds. Afterwards both sides had writes
 # that the other side did not have. The repair took 24 hours.
 version: 1

@@ -1,3 +1,4 @@
+# Two cities lose power in turn at peak load.
 # Kakao, October 2022: there was a fire in a data centre, and its power was switched off. KakaoTalk and Kakao Pay
 # stopped for hours.
 version: 1

@@ -1,3 +1,4 @@
+# A city catches up at peak load after a blackout.
 # The trouble begins when a city comes back: its catch-up can tip a busy cluster into a metastable failure (Bronson and
 # others, HotOS 2021).
 version: 1

@@ -1,3 +1,4 @@
+# Clients are cut off from one node, then all.
 # Facebook, October 2021: the name servers still worked, but nobody could reach them. Here the nodes reach each other,
 # so they elect no other leader. A leader hands over only if clients still reach its followers.
 version: 1

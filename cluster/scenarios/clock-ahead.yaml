@@ -1,3 +1,4 @@
+# A leader's clock jumps ahead, and later back.
 # hashicorp/vault#11150: the clock of the leader was two hours ahead, and so was the certificate that it made for all.
 # When the leader ended, the others refused the certificate, and the cluster was away for two hours.
 version: 1

@@ -1,5 +1,6 @@
-# A node gives away its replicas, and meanwhile other nodes crash: first the one that receives them, and then one in
-# another city, so that shards need the votes of the replicas that are moving.
+# Nodes crash while another one is being removed.
+# The first is the one that receives its replicas. The second is in another city, so that shards need the votes of the
+# replicas that are moving.
 version: 1
 name: decommission-while-a-node-dies
 cluster: {cities: 3x2, shards: 12}

@@ -1,4 +1,4 @@
-# Do payments continue if a disk stalls, is full, is slow, or fails?
+# A disk stalls, fills up, slows down and fails.
 version: 1
 name: disk-faults
 cluster: {nodes: 3, shards: 6}

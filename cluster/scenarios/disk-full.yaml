@@ -1,3 +1,4 @@
+# A leader's disk runs out of space.
 # Toyota, September 2023: a disk was full after maintenance. The system for orders of parts stopped, and so did 14
 # plants for a day.
 version: 1

@@ -1,3 +1,4 @@
+# A leader's disk hangs briefly, three times.
 # etcd-io/etcd#13527: the disk of a leader stopped answering. The leader waited for it, and did not notice that the
 # others had elected a new one. So there were two leaders.
 version: 1

@@ -1,3 +1,4 @@
+# A node comes back with an empty disk.
 # Monzo, September 2019: new servers joined the database of the bank without its data, and answered all the same. Many
 # customers did not see their right balances, and could not pay.
 version: 1

@@ -1,3 +1,4 @@
+# A node's network keeps failing and returning.
 # etcd-io/etcd#13665: the network of the leader failed and came back, again and again. The cluster always chose this
 # leader again, and was blocked for hours.
 version: 1

@@ -1,6 +1,6 @@
-# Three banks pay each other over HTTPS, and retry at either of two gateways. The gateways and the leaders are killed in
-# turn, and the business day changes meanwhile. Each id must be paid once, and each bank's events must equal its
-# statement.
+# Gateways crash while banks pay over HTTPS.
+# Three banks pay each other, and retry at either of two gateways. The gateways and the leaders are killed in turn, and
+# the business day changes meanwhile. Each id must be paid once, and each bank's events must equal its statement.
 version: 1
 name: gateways-killed
 cluster: {nodes: 3, shards: 3}

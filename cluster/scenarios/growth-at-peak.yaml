@@ -1,5 +1,5 @@
-# Singles' Day: the load is at its peak, and only now the new machines arrive. Three nodes become six, and the
-# service must not collapse meanwhile.
+# Three nodes become six at peak load.
+# Singles' Day: the load is at its peak, and only now the new machines arrive. The service must not collapse meanwhile.
 version: 1
 name: growth-at-peak
 cluster: {nodes: 3, shards: 6}

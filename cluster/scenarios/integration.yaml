@@ -1,6 +1,7 @@
-# What a payer or a bank must survive: 'suanpan chaos run integration -- ./my-program'. First the program meets a trap
-# for each rule of its role. Then connections break, a leader and the gateway fail, and the cluster is silent for longer
-# than the gateway and the library wait.
+# Your own payer or bank meets traps and faults.
+# Run it with 'suanpan chaos run integration -- ./my-program'. First the program meets a trap for each rule of its role.
+# Then connections break, a leader and the gateway fail, and the cluster is silent for longer than the gateway and the
+# library wait.
 version: 1
 name: integration
 cluster: {nodes: 3, shards: 1}

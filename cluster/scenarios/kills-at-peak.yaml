@@ -1,4 +1,5 @@
-# A bad release crashes the busiest node again and again. Each kill comes while the last node may still catch up.
+# The busiest node keeps crashing at peak load.
+# A bad release can do that. Each kill comes while the last node may still catch up.
 version: 1
 name: kills-at-peak
 cluster: {nodes: 3, shards: 6}

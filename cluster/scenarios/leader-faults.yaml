@@ -1,4 +1,4 @@
-# Do payments continue if a leader crashes, is paused, loses power or restarts?
+# Leaders crash, pause, lose power and restart.
 version: 1
 name: leader-faults
 cluster: {nodes: 3, shards: 6}

@@ -1,3 +1,4 @@
+# The busiest leader is killed three times.
 # etcd-io/etcd#13766: a member of an etcd cluster ran out of memory under load, and the system killed it. Afterwards the
 # members had different data.
 version: 1

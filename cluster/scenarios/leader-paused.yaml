@@ -1,3 +1,4 @@
+# A leader freezes, and wakes up again.
 # elastic/elasticsearch#10426: a primary was paused, and another one took its place. When the old one woke, it still
 # confirmed documents that nobody else had. About a tenth of them was lost.
 version: 1

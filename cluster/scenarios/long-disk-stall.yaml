@@ -1,4 +1,5 @@
-# The disk of one node hangs, while its process lives. Banks must leave that node, or they are blamed for its delay.
+# A leader's disk hangs for twenty seconds.
+# Its process lives on. Banks must leave that node, or they are blamed for its delay.
 version: 1
 name: long-disk-stall
 cluster: {nodes: 3, shards: 6}

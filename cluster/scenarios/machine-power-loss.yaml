@@ -1,5 +1,5 @@
-# How long do payments wait if a machine loses its power? The others notice it by its silence only, because nothing
-# closes its connections.
+# A leader's machine loses power.
+# The others notice it by its silence only, because nothing closes its connections.
 version: 1
 name: machine-power-loss
 cluster: {nodes: 3, shards: 6}

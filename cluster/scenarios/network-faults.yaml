@@ -1,4 +1,4 @@
-# Do payments continue through partitions, latency and connection resets?
+# Links are cut, slowed down and reset.
 version: 1
 name: network-faults
 cluster: {nodes: 3, shards: 6}

@@ -1,3 +1,4 @@
+# One node has a slow disk and slow links.
 # Jepsen, June 2025: as long as one node of a TigerBeetle cluster had a fault, all requests could be much slower.
 version: 1
 name: one-slow-node

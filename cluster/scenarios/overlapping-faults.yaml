@@ -1,3 +1,4 @@
+# A node crashes during a partition.
 # tikv/tikv#15035: two of three nodes cannot reach each other, and the third one starts again. It has forgotten its
 # promise to the leader, and votes for another one. So there could be two leaders.
 version: 1

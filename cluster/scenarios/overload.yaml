@@ -1,5 +1,6 @@
-# Twice as many payments come as the cluster can carry. It has to shed the excess early, and serve the rest.
-# Then the load falls to half of the capacity, and the cluster has to recover.
+# Payers send twice what the cluster can carry.
+# It has to shed the excess early, and serve the rest. Then the load falls to half of the capacity, and the cluster has
+# to recover.
 version: 1
 name: overload
 cluster: {nodes: 3, shards: 6}

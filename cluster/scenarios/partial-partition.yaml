@@ -1,3 +1,4 @@
+# Two nodes lose each other, but not the third.
 # Cloudflare, November 2020: a switch failed only in part. One member of an etcd cluster could not reach the leader any
 # more, but the third member could reach both. The elections did not end, and the cluster took no writes.
 version: 1

@@ -1,3 +1,4 @@
+# Each of five nodes reaches only its neighbours.
 # databendlabs/openraft#2080: an old leader reached too few nodes to work. But it still reached one that the others
 # needed for an election, so there was no new leader. Here each of five nodes sees another quorum.
 version: 1

@@ -1,3 +1,4 @@
+# All nodes restart, one after the other.
 # palantir/atlasdb#4207: at each rolling restart, clients waited long for a new leader, because the old one stopped
 # without handing over.
 version: 1

@@ -1,5 +1,6 @@
-# An operator replaces the disks of all nodes, each as soon as the one before is ready. Afterwards no original disk is
-# left. If a node is called ready before it has all old entries, these are permanently lost, and the audit misses them.
+# All disks are replaced, one after the other.
+# An operator replaces each as soon as the one before is ready. Afterwards no original disk is left. If a node is called
+# ready before it has all old entries, these are permanently lost, and the audit misses them.
 version: 1
 name: three-disks-replaced
 cluster: {nodes: 3, shards: 6}

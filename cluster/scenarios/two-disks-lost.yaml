@@ -1,3 +1,4 @@
+# Two disks are lost, and an operator recovers.
 # Node 3 is cut off, so it misses a second of acknowledged payments. Then the other two lose their disks. An operator
 # recovers from node 3. The missed payments are lost; subscribers must be told, and settlement must go on.
 version: 1

@@ -63,7 +63,12 @@ extension Workspace {
 
     /// Deletes a stopped cluster with its data. Throws an error if it runs.
     package func purge(keepsDirectory: Bool = false) async throws {
-        let lock = try await WorkspaceLock(self)
+        let lock: WorkspaceLock
+        do { lock = try await WorkspaceLock(self) } catch let failure as Failure where failure.code == .alreadyRunning {
+            throw Failure(
+                .alreadyRunning,
+                "the cluster in \(root) still runs: stop it first, with 'suanpan cluster down'. Nothing was removed")
+        }
         defer { lock.release() }
         try await delete(keepsDirectory: keepsDirectory)
     }

@@ -86,7 +86,8 @@ package struct PaymentReport: Sendable {
         return switch result {
         case .decided(let decision) where decision.status == .notFound:
             "this is not final: 'suanpan payment void \(name.shellWord)' voids the id for ever"
-        case .decided(let decision) where decision.outcome == .reserved: "no authorisation response yet: \(lookUp)"
+        case .decided(let decision) where decision.outcome == .reserved:
+            "no authorisation response yet, so it may still be accepted: \(lookUp)"
         case .decided(let decision) where isRepeated && decision.outcome == .dayNotOpen:
             "an earlier try may still be accepted when this day opens: then \(doNotPay)"
         case .decided(let decision): decision.outcome.flatMap(guidance)

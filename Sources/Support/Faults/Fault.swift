@@ -3,8 +3,8 @@ import SuanpanText
 
 /// One fault, as a scenario, a command or a button injects it. The catalogue is in docs/reference/scenarios.md.
 ///
-/// A new kind of fault needs a case here, its keys in `FaultFormat`, its meaning in `ActiveFault`, and a translation
-/// in the simulator. Everything else follows from its `scope` and its `Kind.part`.
+/// A new kind of fault needs a case here, its keys in `FaultFormat`, and its meaning in `ActiveFault`.
+/// Everything else follows from its `scope` and its `Kind.part`.
 package enum Fault: Codable, Hashable, Sendable {
     /// The processes end at once. They start again when the fault is over.
     case kill(Target)

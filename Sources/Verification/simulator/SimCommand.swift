@@ -1,8 +1,8 @@
 import ArgumentParser
 import SuanpanClearingModel
 import SuanpanCommandSupport
-import SuanpanConfiguration
 import SuanpanSimulation
+import SuanpanText
 
 /// Simulates one cluster from a seed, or many clusters from many seeds.
 struct SimCommand: ParsableCommand {
@@ -15,10 +15,7 @@ struct SimCommand: ParsableCommand {
             crash is reported with its seed like any other violation. The seed decides sizes, speeds and the kinds of \
             faults, within the limits of a profile.
 
-            With --scenario: the cluster and the faults come from a file that 'suanpan chaos run' reads too. The \
-            default seed is then 1. The simulator first says which faults mean something else here.
-
-            Exit codes: 0 no violation, 1 a violation, 2 inconclusive, 78 invalid scenario file, 130 interrupted.
+            Exit codes: 0 no violation, 1 a violation, 2 inconclusive, 130 interrupted.
             """)
 
     @Option(help: "The seed of one world.")
@@ -30,8 +27,8 @@ struct SimCommand: ParsableCommand {
     @Option(help: "Worlds in which a script brings about one rare race.")
     var script: WorldScript?
 
-    @Option(help: "A file with the cluster and its faults.", completion: .file(extensions: ["yaml"]))
-    var scenario: String?
+    @Flag(help: .init("Worlds that fail with any seed, to test the reports.", visibility: .hidden))
+    var failing = false
 
     @Option(help: "A sweep: how many seeds, from --from on.")
     var count: UInt64?
@@ -68,17 +65,14 @@ struct SimCommand: ParsableCommand {
     var verbose = false
 
     func validate() throws {
-        guard isSweep ? seed == nil : seed != nil || scenario != nil else {
+        guard isSweep == (seed == nil) else {
             throw ValidationError("say --seed S for one world, or --count N or --forever for a sweep")
         }
         guard !isSweep || !verbose && !shrink && omitted.isEmpty else {
             throw ValidationError("--verbose, --shrink and --without are for one world: say --seed S")
         }
-        guard scenario == nil || !standard && duration == nil else {
-            throw ValidationError("--scenario: the file decides on the world. Leave out --standard and --for")
-        }
-        guard [profile != nil, script != nil, scenario != nil, standard].count(where: { $0 }) <= 1 else {
-            throw ValidationError("give only one of --profile, --script, --scenario and --standard")
+        guard [profile != nil, script != nil, failing, standard].count(where: { $0 }) <= 1 else {
+            throw ValidationError("give only one of --profile, --script and --standard")
         }
         guard (1...64).contains(workers) else { throw ValidationError("--workers: 1 to 64") }
         guard (1...86_400).contains(seconds ?? 1) else { throw ValidationError("--for: give 1s to 24h") }
@@ -87,29 +81,14 @@ struct SimCommand: ParsableCommand {
     private var isSweep: Bool { count != nil || forever }
 
     func run() throws {
-        let worlds = SimWorlds(command: self, scenario: try readScenario())
+        let worlds = SimWorlds(command: self)
         let code: Int32
-        if isSweep {
-            code = SimSweep(command: self, worlds: worlds).run()
-        } else if shrink {
-            code = SimShrink(worlds: worlds, seed: seed ?? 1, omitted: omitted).run()
+        if let seed {
+            code = shrink ? SimShrink(worlds: worlds, seed: seed, omitted: omitted).run() : one(seed, of: worlds)
         } else {
-            code = one(seed ?? 1, of: worlds)
+            code = SimSweep(command: self, worlds: worlds).run()
         }
         if code != ExitStatus.ok { throw ExitCode(code) }
-    }
-
-    /// Says what is different in the simulated cluster.
-    private func readScenario() throws -> SimScenario? {
-        guard let path = scenario else { return nil }
-        do throws(ConfigurationError) {
-            let read = try SimScenario(path: path)
-            for difference in read.differences { Terminal.note(difference) }
-            return read
-        } catch {
-            Terminal.note("simulator: \(error)")
-            throw ExitCode(ExitStatus.configuration)
-        }
     }
 
     private func one(_ seed: UInt64, of worlds: SimWorlds) -> Int32 {
@@ -132,7 +111,6 @@ struct SimCommand: ParsableCommand {
             Terminal.note("faults injected: " + SweepCoverage.text(outcome.coverage.faults))
             Terminal.note("rare events: " + SweepCoverage.text(outcome.coverage.rareEvents))
             if let lack = outcome.undecided { Terminal.note("undecided: \(lack)") }
-            for number in outcome.idle { Terminal.note("fault \(number) found nothing to break") }
         }
         if let hash = outcome.hash { Terminal.out("hash \(hash)") }
         return outcome.exitCode

@@ -41,8 +41,6 @@ struct SimRun {
         var undecided: String?
         var violation: Finding?
         var coverage = SweepCoverage()
-        /// Numbers of a scenario's faults that had no effect, or never began.
-        var idle: [Int] = []
 
         var exitCode: Int32 { violation != nil ? ExitStatus.failed : isUnknown ? ExitStatus.unknown : ExitStatus.ok }
     }
@@ -80,7 +78,7 @@ struct SimRun {
             isUnknown: result.verdict == .unknown, undecided: result.undecided,
             violation: result.violation.map {
                 .init(invariant: "\($0.invariant)", details: "\($0.details) [\($0.rule)]", events: result.latest)
-            }, coverage: SweepCoverage(result), idle: result.idle)
+            }, coverage: SweepCoverage(result))
     }
 
     // MARK: In the parent

@@ -1,19 +1,21 @@
 import SuanpanSimulation
-import SuanpanText
 
-/// The worlds that the user asks for. Their faults come from a scenario or a script, or are drawn from the seeds.
+/// The worlds that the user asks for. Their faults come from a script, or are drawn from the seeds.
 struct SimWorlds {
     let command: SimCommand
-    let scenario: SimScenario?
 
     func parameters(seed: UInt64) -> WorldParameters {
-        if var world = scenario?.world {
-            world.seed = seed
-            return world
-        }
         var world = WorldParameters(seed: seed)
         if command.standard {
             world.rate = Self.usualRate
+        } else if command.failing {
+            // Two of three disks are lost, and nobody recovers the cluster. The pause does no harm.
+            (world.shards, world.rate, world.seconds, world.mayLoseNodes) = (1, 40, 12, false)
+            world.scenario = [
+                PlannedFault(number: 1, kind: .wipe, at: 5_000_000, lasts: 5_000_000, targets: [0]),
+                PlannedFault(number: 2, kind: .wipe, at: 6_000_000, lasts: 5_000_000, targets: [1]),
+                PlannedFault(number: 3, kind: .pause, at: 7_000_000, lasts: 1_000_000, node: 2),
+            ]
         } else if let script = command.script {
             world = WorldParameters(seed: seed, script: script)
         } else {
@@ -25,15 +27,17 @@ struct SimWorlds {
     }
 
     /// Only such a sweep can reach every invariant, fault and rare event.
-    var hasAllProfiles: Bool { scenario == nil && command.profile == nil && command.script == nil && !command.standard }
+    var hasAllProfiles: Bool {
+        !command.failing && command.profile == nil && command.script == nil && !command.standard
+    }
 
     /// Of 100 actions of the simulated clients, 84 are new payments. So 240 actions a second are about 200 payments.
-    static let usualRate = 240
+    private static let usualRate = 240
 
     /// The command with which the user can repeat a run: it starts the same program again.
     func repeating(seed: UInt64, omitting omitted: [Int] = []) -> String {
         var words = [CommandLine.arguments[0]]
-        if let path = command.scenario { words.append("--scenario \(path.shellWord)") }
+        if command.failing { words.append("--failing") }
         if let profile = command.profile { words.append("--profile \(profile)") }
         if let script = command.script { words.append("--script \(script)") }
         words.append("--seed \(seed)")

@@ -13,6 +13,15 @@ struct BuiltInScenarioTests {
         #expect(Set(scenarios.flatMap(\.steps).map(\.fault.kind)) == Set(kinds))
     }
 
+    @Test func eachHasASentenceThatFitsBesideTheLongestName() throws {
+        let scenarios = Scenario.builtIn
+        let room = try 78 - #require(scenarios.map(\.name.count).max())
+        for summary in scenarios.map(\.summary) {
+            #expect(summary.count <= room && summary.wholeMatch(of: /[A-Z][^.:#]+\./) != nil, "\(summary)")
+        }
+        #expect(Scenario.introductory.count == 12)
+    }
+
     @Test func trapsAndFaultsInsideAGatewayAreReadBack() throws {
         let text = """
             version: 1

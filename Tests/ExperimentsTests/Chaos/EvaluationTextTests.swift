@@ -121,7 +121,7 @@ struct EvaluationTextTests {
                 <testsuites>
                 <testsuite name="\(name)" tests="4" failures="3" errors="0" skipped="1">
                   <testcase classname="\(name)" name="fault 1: kill"><failure message="\(missed)"/></testcase>
-                  <testcase classname="\(name)" name="fault 2: clock"><skipped message="\(unseen)"/></testcase>
+                  <testcase classname="\(name)" name="fault 2: wrong clock"><skipped message="\(unseen)"/></testcase>
                   <testcase classname="\(name)" name="safety"><failure message="payments lost: 3"/></testcase>
                   <testcase classname="\(name)" name="service"><failure message="\(missed)"/></testcase>
                 </testsuite>

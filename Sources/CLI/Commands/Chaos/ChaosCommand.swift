@@ -80,16 +80,17 @@ struct ChaosList: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "list", abstract: "List the built-in scenarios.",
         discussion: """
-            'suanpan chaos run NAME' runs one. The JSON also says what each one stands for.
+            'suanpan chaos run NAME' runs one. The JSON always has all scenarios, with their faults and background.
 
             Example:
               suanpan chaos list
             """)
+    @Flag(help: "List all scenarios, and not only those to begin with.") var all = false
     @OptionGroup var output: OutputOptions
 
     private struct Entry: Encodable {
         let name: String
-        let about: String
+        let summary, about: String
         let nodes: Int?
         let faults: [Fault.Kind]
     }
@@ -97,12 +98,14 @@ struct ChaosList: ParsableCommand {
     func run() {
         let entries = Scenario.builtIn.map { scenario in
             let kinds = Fault.Kind.allCases.filter(scenario.steps.map(\.fault.kind).contains)
-            return Entry(name: scenario.name, about: scenario.about, nodes: scenario.cluster?.nodes, faults: kinds)
+            return Entry(
+                name: scenario.name, summary: scenario.summary, about: scenario.about, nodes: scenario.cluster?.nodes,
+                faults: kinds)
         }
-        let rows = entries.map {
-            [$0.name, $0.nodes?.description ?? "any", $0.faults.map(\.rawValue).joined(separator: ", ")]
-        }
-        output.render(entries, text: Table(["scenario", "nodes", "faults"], rows: rows).text)
+        let rows = (all ? Scenario.builtIn : Scenario.introductory).map { [$0.name, $0.summary] }
+        let more = all ? "" : " 'suanpan chaos list --all' shows \(entries.count - rows.count) more."
+        let table = Table(["scenario", "what happens"], rows: rows).text
+        output.render(entries, text: "\(table)\n'suanpan chaos run NAME' runs one.\(more)")
     }
 }
 

@@ -148,7 +148,8 @@ struct ChaosRunCommand: AsyncParsableCommand {
         } else if let text = FileStore.read(file) {
             scenario = try ScenarioFile.read(text, file: file)
         } else {
-            throw Failure.usage("\(file) cannot be read: 'suanpan chaos list' shows the built-in scenarios")
+            throw Failure.usage(
+                "\(file) is no built-in scenario, and cannot be read as a file: see 'suanpan chaos list --all'")
         }
         if let rate = draw.rate {
             scenario.load.rate = rate

@@ -16,8 +16,8 @@ struct PayCommand: PaymentRetry {
             suanpan pay --id ID --creditor WHO --amount AMOUNT [<options>]
             """,
         discussion: """
-            With --authorise --wait 5s, the debtor's bank must approve the payment, and the command waits for the \
-            outcome. If the cluster has no simulated banks, 'suanpan simulate bank' starts some.
+            With --authorise, the debtor's bank must approve the payment, and the command waits up to --timeout for \
+            the outcome. If the cluster has no simulated banks, 'suanpan simulate bank' starts some.
 
             The id is the idempotency key: the same --id gets the same outcome, and pays once.
 
@@ -55,10 +55,6 @@ struct PayCommand: PaymentRetry {
         in: DurationOption.responseTimeouts,
         help: "How long the authoriser may take, as in 3s. Its own response timeout applies if that is longer.")
     var responseTimeout: DurationOption?
-    @Option(
-        in: DurationOption.waits,
-        help: "How long to wait for the outcome of an authorisation, as in 5s (default: only for a card).")
-    var wait: DurationOption?
     @OptionGroup var options: PaymentOptions
 
     var isRepeated: Bool { id != nil }
@@ -118,7 +114,8 @@ struct PayCommand: PaymentRetry {
             let route = await options.route(from: debtor, to: creditor)
             Terminal.note("\(id ?? PaymentID(payment.id))  submitting \(payment.money), \(route)")
         }
-        let wait = wait?.duration ?? .seconds(card == nil ? 0 : 12)
+        // A card network may take as long as the default timeout, and the cluster's rejection comes after that.
+        let wait = options.timeout.duration + .seconds(card == nil ? 0 : 2)
         try await options.finish(options.pay(payment, as: id, with: client, isRepeated: isRepeated, wait: wait))
     }
 

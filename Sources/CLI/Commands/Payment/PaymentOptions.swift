@@ -12,7 +12,7 @@ import SuanpanWorkspace
 /// What all commands that pay have in common: their options, and how they submit, wait and report.
 struct PaymentOptions: ParsableArguments {
     @OptionGroup var location: WorkspaceOptions
-    @Option(in: DurationOption.timeouts, help: "How long to wait for the cluster's reply.")
+    @Option(in: DurationOption.timeouts, help: "How long to wait for a reply, and for a payment's outcome.")
     var timeout = DurationOption(seconds: 10)
     @OptionGroup var output: OutputOptions
 
@@ -36,6 +36,8 @@ struct PaymentOptions: ParsableArguments {
             return try await client.currency(of: debtor)
         } catch let error as ClientError where error.isTransient {
             throw .unanswered("the currency of debtor \(debtor) cannot be read", error)
+        } catch let failure as Failure where failure.code == .unknownParticipant {
+            throw Failure.usage("the debtor is unknown: \(failure)")
         } catch {
             throw Failure.usage("give --currency, because that of debtor \(debtor) cannot be read: \(error)")
         }
@@ -61,10 +63,7 @@ struct PaymentOptions: ParsableArguments {
         let result = try await RecordResult {
             let first = try await client.submit(payment)
             guard first.outcome == .reserved, let authoriser = payment.authoriser else { return first }
-            Terminal.note(
-                "\(id)  awaiting authorisation by participant \(authoriser)"
-                    + (wait > .zero ? "; \(Self.usualHint)" : "")
-            )
+            Terminal.note("\(id)  awaiting authorisation by participant \(authoriser); \(Self.usualHint)")
             return (try? await client.finalOutcome(of: payment.id, within: wait)) ?? first
         }
         var report = await PaymentReport(id, result, to: payment.creditor, isRepeated: isRepeated, in: workspace)
@@ -72,6 +71,10 @@ struct PaymentOptions: ParsableArguments {
         if report.outcome == .dayNotOpen, (try? await workspace.nodesBehindClock())?.isEmpty == false {
             report.remark = "this machine's clock has jumped: if it is right, run 'suanpan cluster up'"
         }
+        if report.outcome == .authorisationRequired, payment.authoriser == nil {
+            report.remark = "or pay under a new id with --authorise, which asks the bank"
+        }
+        if result == .expired { report.remark = "if you have never sent this payment, give its id today's date" }
         return report
     }
 

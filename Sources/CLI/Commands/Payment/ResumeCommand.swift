@@ -32,8 +32,6 @@ struct ResumeCommand: PaymentRetry {
     @Option(help: "Pay from another account: BANK:ACCOUNT, as in 18:42.") var from: CustomerAccount?
     @Option(help: "A smaller amount, as in 30.00 (default: that of the failed payment).") var amount: MoneyOption?
     @Option(help: "The number of the agreement, if the payer has signed a new one.") var agreement: UInt64?
-    @Option(in: DurationOption.waits, help: "How long to wait for a bank's response, as in 5s.")
-    var wait = DurationOption(seconds: 10)
     @Option(help: GatewayClient.addressHelp) var gateway: String?
     @OptionGroup var options: PaymentOptions
 
@@ -69,7 +67,8 @@ struct ResumeCommand: PaymentRetry {
             order.resumes = last.facts.id
             do {
                 return try await gateway.submit(
-                    order, to: first.kind == .sign ? "agreements" : "payments", as: next, wait: wait.duration,
+                    order, to: first.kind == .sign ? "agreements" : "payments", as: next,
+                    wait: options.timeout.duration,
                     retry: "run the same command again"
                 ).finish(options.output)
             } catch let refusal as GatewayClient.Refusal {
@@ -169,7 +168,7 @@ struct ResumeCommand: PaymentRetry {
 
     /// Another program may be sending this payment now. If it does not arrive in time, its id is voided.
     private func outcome(of other: TransactionID, at gateway: GatewayClient) async throws -> GatewayPayment {
-        if let found = try await gateway.payment("\(other)", until: .now + wait.duration) { return found }
+        if let found = try await gateway.payment("\(other)", until: .now + options.timeout.duration) { return found }
         return try await GatewayPayment(gateway.send(.PUT, "/v1/payments/\(other)/cancellation"))
     }
 

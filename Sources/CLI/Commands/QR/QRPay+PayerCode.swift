@@ -35,14 +35,14 @@ extension QRPay {
         let id = "\(bank)-\(wallet)-\(day.compactText)-\(shown.text)"
         Terminal.note("\(id)  submitting \(money) to merchant \(code.merchant); to retry, run the same command")
         try await gateway.submit(
-            order, to: "payments", as: id, wait: wait.duration, retry: "run the same command again"
+            order, to: "payments", as: id, wait: options.timeout.duration, retry: "run the same command again"
         )
         .finish(options.output)
     }
 
     /// Waits for the first notice with this code. Returns the code of its bill, and its day.
     private func bill(sentWith shown: PayerCode, at gateway: GatewayClient) async throws -> (String, BusinessDay) {
-        let end = ContinuousClock.now + wait.duration
+        let end = ContinuousClock.now + options.timeout.duration
         var query = "last=1000"
         repeat {
             let page = try await JSON.decode(Page.self, from: gateway.call(.GET, "/v1/events?\(query)"))
@@ -50,6 +50,6 @@ extension QRPay {
             if let code = notice?.code, let id = PaymentID(notice?.id ?? "") { return (code, id.transaction.day) }
             query = "wait=1&after=\(page.next)"
         } while .now < end
-        throw Failure(.notFound, "no till has sent this code lately: run the command again, with a longer --wait")
+        throw Failure(.notFound, "no till has sent this code lately: run the command again, with a longer --timeout")
     }
 }

@@ -11,7 +11,8 @@ struct QRPay: PaymentRetry {
         commandName: "pay", abstract: "Pay with a QR code.",
         discussion: """
             It calls a gateway with the wallet's key. A merchant's code for one bill is paid once, by whichever wallet \
-            and account. With a payer's code, the wallet waits until a till sends this code, and pays its bill.
+            and account. With a payer's code, the wallet waits up to --timeout until a till sends this code, and \
+            pays its bill.
 
             Exit codes: 0 accepted, 1 rejected or refused, 2 unknown or awaiting authorisation. After 2 or Ctrl-C, run \
             the command again with --id and the id that it has shown. So nobody pays twice.
@@ -29,8 +30,6 @@ struct QRPay: PaymentRetry {
     @Option(help: "The ISO 4217 code, as in CNY (default: the merchant's currency).") var currency: CurrencyOption?
     @Option(help: "To try again: the id of the payment, as the first try has shown it.") var id: PaymentID?
     @Flag(help: "Request authorisation from the payer's bank.") var authorise = false
-    @Option(in: DurationOption.waits, help: "How long to wait for the payer's bank, or for the till, as in 5s.")
-    var wait = DurationOption(seconds: 10)
     @OptionGroup var options: PaymentOptions
 
     var isRepeated: Bool { id != nil || code.allSatisfy(\.isNumber) }
@@ -56,7 +55,7 @@ struct QRPay: PaymentRetry {
         let id = if let id { "\(id)" } else { try await gateway.newID(debtor: bank, instructing: wallet) }
         // Ctrl-C may end the command at any time, so the user must know the id before the payment is sent.
         Terminal.note("\(id)  submitting \(money) to \(shop.name), \(shop.city); to retry, give this --id")
-        try await gateway.submit(order, to: "payments", as: id, wait: wait.duration).finish(options.output)
+        try await gateway.submit(order, to: "payments", as: id, wait: options.timeout.duration).finish(options.output)
     }
 
     /// The order that pays a merchant's code, and its amount.

@@ -75,7 +75,9 @@ struct SettleCommand: AsyncParsableCommand {
                     output.render(SettledWindow($0, $1))
                     hasSettled = true
                 }
-                if !hasSettled { Terminal.note("nothing to settle: window \(open) is open, and no other one waits") }
+                if !hasSettled {
+                    Terminal.note("nothing to settle: window \(open) is still open; 'suanpan window cut-off' ends it")
+                }
             } catch _ where Task.isCancelled {
                 Terminal.note("interrupted: 'suanpan settle' continues where this one has stopped")
                 throw ExitCode(ExitStatus.interrupted)

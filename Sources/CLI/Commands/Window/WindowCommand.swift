@@ -130,7 +130,8 @@ struct WindowShow: AsyncParsableCommand {
                 [Money.letters(sum.currency), sum.participants.grouped, sum.payments.grouped]
                     + [sum.amount, sum.due].map { Money($0, currency: sum.currency).number }
             }
-            return head + "\n\n" + Table(["currency", "participants", "payments", "amount", "due"], rows: rows).text
+            let header = ["currency", "participants", "payments", "amount", state == .settled ? "collected" : "due"]
+            return head + "\n\n" + Table(header, rows: rows).text
         }
     }
 
@@ -166,7 +167,8 @@ struct WindowPositions: AsyncParsableCommand {
         discussion: """
             'debits' is what the participant has paid, and 'credits' what it has received. \
             'net' is the credits minus the debits. 'due' is what the central bank has to collect from the \
-            participant's own account, because its money at the settlement agent is not enough.
+            participant's own account, because its money at the settlement agent is not enough. Once the window is \
+            settled, that column is called 'collected'.
 
             \(WindowCommand.examples("positions 1"))
             """)
@@ -202,10 +204,11 @@ struct WindowPositions: AsyncParsableCommand {
                 participant: $0.participant, currency: $0.currency, debits: $0.debits, credits: $0.credits, due: $0.due,
                 net: $0.net)
         }
-        output.render(positions, text: text(settlement, names))
+        let isSettled = try await window <= client.windows().settled
+        output.render(positions, text: text(settlement, names, due: isSettled ? "collected" : "due"))
     }
 
-    private func text(_ settlement: Settlement, _ names: ParticipantNames) -> String {
+    private func text(_ settlement: Settlement, _ names: ParticipantNames, due: String) -> String {
         func amounts(_ row: SettlementRow) -> [String] {
             [Int128(row.debits), Int128(row.credits), row.net, Int128(row.due)]
                 .map { Money($0, currency: row.currency).number }
@@ -213,7 +216,7 @@ struct WindowPositions: AsyncParsableCommand {
         // One table for each currency.
         let tables = settlement.sums.map { sum in
             let header =
-                ["id", "name"] + ["debits", "credits", "net", "due"].map { "\($0) \(Money.letters(sum.currency))" }
+                ["id", "name"] + ["debits", "credits", "net", due].map { "\($0) \(Money.letters(sum.currency))" }
             let rows = settlement.rows.filter { $0.currency == sum.currency }
                 .map { ["\($0.participant)", names.name($0.participant)] + amounts($0) }
             return Table(header, rows: rows + [["sum", ""] + amounts(sum)], right: [0, 2, 3, 4, 5], left: [1])

@@ -34,7 +34,7 @@ extension ClearingSnapshot {
         }
         let head: Markup = """
             <tr><th>window</th><th>state</th><th class='number'>payments</th><th class='number'>gross value</th>\
-            <th class='number'>due</th></tr>
+            <th class='number'>due at cut-off</th></tr>
 
             """
         return table("Settlement windows", [head] + rows)

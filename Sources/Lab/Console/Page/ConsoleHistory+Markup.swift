@@ -9,7 +9,7 @@ extension ConsoleHistory {
     private static let longestSilence = 3.0
 
     /// The charts of what payers notice, without a heading. They take less than 40 KB.
-    package var markup: Markup { plot([paymentChart, endToEndChart, availabilityChart]) }
+    package var markup: Markup { plot([paymentChart, endToEndChart, uptimeChart]) }
 
     /// The charts of what happens inside the nodes. They take less than 40 KB too.
     package var internals: Markup { plot([latencyChart, failoverChart, queueChart]) }
@@ -68,13 +68,20 @@ extension ConsoleHistory {
         return Chart("End-to-end latency", lines, on: axis, scale: scale, text: Readable.milliseconds)
     }
 
-    private func availabilityChart(_ now: Double, _ axis: Axis) -> Chart {
-        let lowest = availability.map(\.share).min()
-        let points = availability.map { Series.Point($0.time - now, 100 * $0.share) }
-        let line = Series("lowest: \(lowest?.percentRoundedDown ?? "none")", .blue, points)
+    private func uptimeChart(_ now: Double, _ axis: Axis) -> Chart {
+        func line(_ name: String, _ look: Series.Look, _ values: [Double?]) -> Series {
+            let points = zip(shares, values).map { poll, value in Series.Point(poll.time - now, value.map { 100 * $0 })
+            }
+            return Series(
+                "lowest \(name): \(values.compactMap(\.self).min()?.percentRoundedDown ?? "none")", look, points)
+        }
+        let lines = [
+            line("uptime", .blue, shares.map(\.uptime)), line("availability", .orange, shares.map(\.availability)),
+        ]
+        let lowest = shares.map { min($0.uptime, $0.availability ?? 1) }.min()
         // A failover costs a few per cent of two seconds, which an axis from 0 would hide.
         let bottom = [96.0, 92, 80, 60].first { $0 <= 100 * (lowest ?? 1) } ?? 0
-        return Chart("Availability", [line], on: axis, scale: .linear(from: bottom, to: 100)) {
+        return Chart("Uptime and availability", lines, on: axis, scale: .linear(from: bottom, to: 100)) {
             "\(Readable.whole($0))%"
         }
     }

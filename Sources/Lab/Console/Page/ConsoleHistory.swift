@@ -45,7 +45,7 @@ package struct ConsoleHistory: Sendable {
     /// The seconds that loads have measured, in which payments have ended.
     private(set) var latencies: [(time: Double, second: LoadInterval)] = []
     /// From 0 to 1, for the time since the point before.
-    private(set) var availability: [(time: Double, share: Double)] = []
+    private(set) var shares: [(time: Double, uptime: Double, availability: Double?)] = []
     private var lastLoad: LoadInterval?
     /// The last status of each node.
     private var lastStatus: [NodeID: ClusterStatus.Node] = [:]
@@ -83,9 +83,9 @@ package struct ConsoleHistory: Sendable {
         forget(before: now - Self.length)
     }
 
-    mutating func add(availability share: Double, at time: Double) {
-        availability.removeAll { $0.time < time - Self.length }
-        availability.append((time, share))
+    mutating func add(uptime: Double, availability: Double?, at time: Double) {
+        shares.removeAll { $0.time < time - Self.length }
+        shares.append((time, uptime, availability))
     }
 
     private mutating func count(_ node: ClusterStatus.Node, in slot: inout Slot) {

@@ -37,8 +37,8 @@ package struct ConsoleState: Sendable {
     /// - Parameter time: in nanoseconds of the monotonic clock.
     package mutating func update(_ meters: [NodeID: NodeMeters], time: UInt64) {
         traffic.add(meters, gateways: snapshot?.status.gateways ?? [], at: Double(time) / 1e9)
-        if let snapshot, let share = traffic.lastAvailability(snapshot.status) {
-            history.add(availability: share, at: Double(time) / 1e9)
+        if let snapshot, let shares = traffic.lastShares(snapshot.status) {
+            history.add(uptime: shares.uptime, availability: shares.availability, at: Double(time) / 1e9)
         }
     }
 
@@ -104,7 +104,7 @@ package struct ConsoleState: Sendable {
         if let error { return Gauge(name: "Cluster", value: "unknown", mark: .bad, facts: ["\(error)"]).markup }
         guard let snapshot else { return "<p class='soft'>Querying the nodes…</p>" }
         return HealthPanel(
-            snapshot: snapshot, rate: history.acceptedPerSecond, availability: traffic.availability(snapshot.status)
+            snapshot: snapshot, rate: history.acceptedPerSecond, uptime: traffic.uptime(snapshot.status)
         ).markup
     }
 }

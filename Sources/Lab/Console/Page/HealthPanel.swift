@@ -9,9 +9,9 @@ struct HealthPanel {
     let snapshot: ClusterSnapshot
     /// Accepted payments per second; `nil` = not known yet.
     let rate: Double?
-    let availability: Gauge
+    let uptime: Gauge
 
-    var markup: Markup { "\([payments, availability, health, ledgerChecks].map(\.markup))" }
+    var markup: Markup { "\([payments, uptime, health, ledgerChecks].map(\.markup))" }
 
     private var status: ClusterStatus { snapshot.status }
 

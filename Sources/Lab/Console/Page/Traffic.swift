@@ -62,11 +62,10 @@ struct Traffic: Sendable {
 
     private var counts: [Outcome: Double] { polls.reduce(into: [:]) { $0.merge($1.decisions, uniquingKeysWith: +) } }
 
-    /// The lowest of three shares: of the time in which the shards could decide, of the time in which a gateway ran,
-    /// and of the payments that were served. Nodes cannot count the payments that never reach a leader, so the times
-    /// stand for those.
-    private static func availability(in polls: [Poll], _ status: ClusterStatus)
-        -> (share: Double, time: Double, https: Double, payments: Availability)?
+    /// The uptime is the lower of two shares of the time: in which the shards could decide, and in which a gateway ran.
+    /// The availability counts only the payments that have reached a leader.
+    private static func service(in polls: [Poll], _ status: ClusterStatus)
+        -> (uptime: Double, time: Double, https: Double, payments: Availability)?
     {
         let seconds = polls.map(\.seconds).reduce(0, +)
         guard seconds > 0 else { return nil }
@@ -77,15 +76,17 @@ struct Traffic: Sendable {
         let served = max(polls.flatMap(\.decisions.values).reduce(0, +) - failed[.bankTimeout, default: 0], 0)
         let payments = Availability(served: UInt64(served), unserved: failed.mapValues { UInt64($0) })
         let https = 1 - polls.filter(\.gateways.areAllDown).map(\.seconds).reduce(0, +) / seconds
-        return (min(time, https, payments.share ?? 1), time, https, payments)
+        return (min(time, https), time, https, payments)
     }
 
     /// Between the last two polls, from 0 to 1; `nil` = not known.
-    func lastAvailability(_ status: ClusterStatus) -> Double? { Self.availability(in: polls.suffix(1), status)?.share }
+    func lastShares(_ status: ClusterStatus) -> (uptime: Double, availability: Double?)? {
+        Self.service(in: polls.suffix(1), status).map { ($0.uptime, $0.payments.share) }
+    }
 
-    func availability(_ status: ClusterStatus) -> Gauge {
-        let name = "Availability, last 30 s"
-        guard let (share, time, https, payments) = Self.availability(in: polls, status) else {
+    func uptime(_ status: ClusterStatus) -> Gauge {
+        let name = "Uptime, last 30 s"
+        guard let (share, time, https, payments) = Self.service(in: polls, status) else {
             return Gauge(name: name, value: "–", mark: nil, facts: [])
         }
         let gateways = status.gateways ?? []
@@ -95,6 +96,10 @@ struct Traffic: Sendable {
         var facts: [Markup] = ["shards could decide \(time.percentRoundedDown) of the time"]
         if https < 1 { facts.append("a gateway ran \(https.percentRoundedDown) of the time") }
         if (gateways + polls.flatMap(\.gateways)).allSatisfy(\.isRunning) {
+            if let served = payments.share {
+                let look = served < 0.999 ? "bad" : ""
+                facts.append("<span class='\(look)'>availability \(payments.percent) at the leaders</span>")
+            }
             facts.append("\(payments.served.grouped) of \(payments.offered.grouped) payments served\(causes)")
         } else {
             facts.append("payments over HTTPS may have failed")

@@ -17,7 +17,7 @@ package struct JUnit: Sendable {
 
     package mutating func add(_ evaluation: Evaluation, named name: String) {
         let faults = evaluation.rows.map { row in
-            ("fault \(row.number): \(row.kind.name)", evaluation.findings.filter { $0.faults.contains(row.number) })
+            ("fault \(row.number): \(row.kind.noun)", evaluation.findings.filter { $0.faults.contains(row.number) })
         }
         var verdicts = [("safety", evaluation.safetyFindings), ("service", evaluation.serviceFindings)]
         if let program = evaluation.ofProgram {

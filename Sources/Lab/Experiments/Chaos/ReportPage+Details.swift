@@ -17,6 +17,7 @@ extension ReportPage {
         var times = "Began at \(Readable.seconds(fault.begin)), \(end)"
         if let caughtUp = fault.caughtUp { times += "; the nodes had caught up at \(Readable.seconds(caughtUp))" }
         var facts = ["\(times)."] + row.notes.map { "\($0.sentence)." }
+        facts.append("Mechanism: \(fault.mechanism).")
         if !fault.evidence.isEmpty { facts.append("Evidence: \(fault.evidence.joined(separator: "; ")).") }
         return facts
     }

@@ -10,7 +10,7 @@ extension ReportPage {
             let numbers: [Markup] = (run.scenario.hasLoad ? row.cells : []).map { "<span>\($0)</span>" }
             let summary: Markup = """
                 <summary class='row\(row.isInjected ? "" : " doubt")'><span>\(row.number)</span>\
-                <span>\(row.text) <span class='soft'>\(row.fault.mechanism)</span></span>\(numbers)</summary>
+                <span>\(row.text)</span>\(numbers)</summary>
                 """
             let story = details(row, run, room: share - summary.size)
             return "<details id='\(id(of: row.fault))'>\(summary)\n<div class='more plot'>\n\(story)</div></details>\n"
@@ -37,7 +37,7 @@ extension ReportPage {
                 let affected = run.evaluation.rows.filter { $0.kind == kind && $0.isInjected }
                 let outages = Evaluation.Outages(affected.map(\.figures.values))
                 guard let median = outages.median else { return nil }
-                let name = runs.count == 1 ? kind.name : "\(kind.name), \(run.name)"
+                let name = runs.count == 1 ? kind.noun : "\(kind.noun), \(run.name)"
                 var row = DotChart.Row(name, outages.values, median: median)
                 row.interval = outages.medianInterval
                 row.limit = run.evaluation.run.scenario.limits[kind]?.outage.map { $0 * 1_000 }

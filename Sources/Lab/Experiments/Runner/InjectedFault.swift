@@ -36,14 +36,8 @@ struct InjectedFault {
         processes = children.filter { child in
             child.isRunning && (active.holds.contains(child.name) || child.node.map(active.nodes.contains) == true)
         }
-        var text = active.text
-        // A leader that is paused for a moment only is not replaced. So the reader must know the time.
-        if ![.kill, .wipe, .restart, .gateway, .day].contains(kind), !kind.isInsideGateway {
-            text += " for \(step.seconds.timeText)"
-        }
-        if kind.stopsLeaders {
-            text += ", which led \(status.shards.count { active.nodes.contains($0.leader ?? .zero) })"
-        }
+        let led = status.shards.count { active.nodes.contains($0.leader ?? .zero) }
+        let text = active.text(lasting: step.seconds, led: led)
         record = RunRecord.Fault(
             number: step.number, kind: kind, text: text, mechanism: active.way, nodes: active.nodes,
             begin: clock.seconds(at: active.since))
@@ -86,7 +80,7 @@ struct InjectedFault {
         note("process paused", children) { $0?.isPaused == true }
         // A bank without a process of its own is left out by the process of all banks.
         if record.kind == .bank, children.contains(where: { $0.report?.stoppedBanks.isEmpty == false }) {
-            record.evidence.append("bank left out")
+            record.evidence.append("bank stopped")
         }
         for node in now(status) where record.kind.part == .disk {
             guard let free = node.freeBytes, free < UInt64(Limits.diskReserveBytes) else { continue }
@@ -97,11 +91,11 @@ struct InjectedFault {
     /// Reads the counters of its nodes. They are lost when a process ends.
     mutating func count(_ status: ClusterStatus) {
         switch record.kind.part {
-        case .links where record.kind == .reset: count(\.brokenConnections, "connections broken", status)
-        case .links: count(\.delayedBytes, "bytes delayed", status)
+        case .links where record.kind == .reset: count(\.brokenConnections, "broken connection", status)
+        case .links: count(\.delayedBytes, "delayed byte", status)
         case .disk:
-            count(\.delayedOperations, "disk operations delayed", status)
-            count(\.failedOperations, "disk operations failed", status)
+            count(\.delayedOperations, "delayed disk operation", status)
+            count(\.failedOperations, "failed disk operation", status)
         case .clock, .process, .participant, .map: break
         }
     }
@@ -109,7 +103,7 @@ struct InjectedFault {
     /// Call this when the nodes are back.
     mutating func collectAfter(_ status: ClusterStatus, _ children: [ChildStatus]) {
         count(status)
-        record.evidence += counted.sorted(by: <).map { "\($0.value) \($0.key)" }
+        record.evidence += counted.sorted(by: <).map { $0.value.counted($0.key) }
         switch record.kind.part {
         case .clock:
             let changed = zip(before, now(status)).filter { $0.faults?.revision != $1.faults?.revision }

@@ -58,7 +58,7 @@ extension Run {
         do {
             try await supervisor.end(faults[position].active)
             if faults[position].record.kind == .day, let day = try await parties.gateways?.openDay() {
-                faults[position].record.evidence.append("\(day.compactText) opened")
+                faults[position].record.evidence.append("day \(day.compactText) opened")
             }
         } catch let error as Failure {
             // After the last step, the run tries again to end this fault.
@@ -190,7 +190,7 @@ extension Run {
     func missed(_ step: Scenario.Step, _ why: String) -> RunRecord.Fault {
         let kind = step.fault.kind
         var fault = RunRecord.Fault(
-            number: step.number, kind: kind, text: kind.name, mechanism: "", nodes: [], begin: clock.now)
+            number: step.number, kind: kind, text: kind.noun, mechanism: "", nodes: [], begin: clock.now)
         fault.failure = why
         return fault
     }

@@ -24,7 +24,7 @@ package struct RunRecord: Codable, Sendable {
         /// The number of the step in the scenario.
         package var number: Int
         package var kind: SuanpanFaults.Fault.Kind
-        /// The fault for people, with its target resolved to nodes: `kill of node 3, which led 4`.
+        /// The fault for people, with its target resolved to nodes: `kill of node 3, which led 4 shards`.
         package var text: String
         /// How the fault was injected: `signal`, `link gate`, `disk gate` …
         package var mechanism: String

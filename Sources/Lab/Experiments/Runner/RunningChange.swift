@@ -48,16 +48,16 @@ struct RunningChange {
             text = "addition of \(cities.count.counted(rebalance ? "node" : "spare node"))"
         case .decommission:
             work = { try await Self.carryOut(.decommission(nodes), workspace, $0) }
-            text = "decommission of \(nodes.named)"
+            text = "decommissioning of \(nodes.named)"
         case .rebalance:
             work = { try await Self.carryOut(.rebalance(true), workspace, $0) }
-            text = "rebalance"
+            text = step.fault.kind.noun
         case .upgrade:
             work = { try await Self.carryOut(.upgrade, workspace, $0) }
-            text = "upgrade"
+            text = step.fault.kind.noun
         case .recover(let fromBackup):
             work = { try await Self.recover(workspace, from: fromBackup ? testbed.backup : nil, $0) }
-            text = fromBackup ? "restore" : "recovery"
+            text = "recovery from the \(fromBackup ? "backup" : "remaining replicas")"
         default: return nil
         }
         record = RunRecord.Fault(

@@ -2,6 +2,7 @@ import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanCommandSupport
 import SuanpanFaults
+import SuanpanText
 import SuanpanWire
 import SuanpanWorkspace
 
@@ -37,8 +38,8 @@ extension ActiveFault {
             let name = Child.gateway(number).name
             self.init(kind: fault.kind, nodes: [], text: "pause of gateway \(number)", action: .pause, holds: [name])
         case .insideGateways(let inside):
-            let delay = inside.delay > 0 ? ", by \(inside.delay.timeText)" : ""
-            let text = "\(inside.text(count: inside.count)) at the gateway\(delay)"
+            let delay = inside.delay > 0 ? " (\(duration(seconds: inside.delay)))" : ""
+            let text = "\(inside.text(count: inside.count))\(delay) at the gateway"
             self.init(kind: fault.kind, nodes: [], text: text, insideGateways: inside)
         // The experiment changes the day itself.
         case .day: self.init(kind: .day, nodes: [], text: "change of the business day")
@@ -76,14 +77,14 @@ extension ActiveFault {
             way.delayMilliseconds = pace.delayMilliseconds
             way.bytesPerSecond = pace.bytesPerSecond
             self.init(
-                kind: .slow, nodes: links.nodes, text: "slow links \(links.text): \(pace.text)",
+                kind: .slow, nodes: links.nodes, text: "\(pace.text) \(links.text)",
                 parts: links.parts(way, isDouble: false))
         case .disk(let target, let diskFault):
             let nodes = try target.nodes(in: status)
             var faults = NodeFaults()
             faults.disk = diskFault.disk
             self.init(
-                kind: .disk, nodes: nodes, text: diskFault.text(of: nodes.named),
+                kind: .disk, nodes: nodes, text: diskFault.text(of: nodes),
                 holds: diskFault.mayEndProcess ? nodes.map { Child.node($0).name } : [],
                 parts: nodes.map { Part(node: $0, faults: faults) })
         case .clock(let target, let milliseconds):
@@ -92,13 +93,27 @@ extension ActiveFault {
             faults.clockMilliseconds = milliseconds
             let skew = "\(duration(milliseconds.magnitude)) \(milliseconds < 0 ? "behind" : "ahead")"
             self.init(
-                kind: .clock, nodes: nodes, text: "clock of \(nodes.named) \(skew)",
+                kind: .clock, nodes: nodes,
+                text: "\(nodes.count == 1 ? "clock" : "clocks") of \(nodes.named) set \(skew)",
                 parts: nodes.map { Part(node: $0, faults: faults) })
         }
     }
 }
 
 extension ActiveFault {
+    /// The fault as a run reports it: `pause of node 1, which led 4 shards, for 3 s`.
+    ///
+    /// - Parameter led: how many shards its nodes led just before it.
+    package func text(lasting seconds: Double, led: Int) -> String {
+        var parts = [text]
+        if kind.stopsLeaders { parts.append("which led \(led == 0 ? "no shard" : led.counted("shard"))") }
+        // A leader that is paused for a moment only is not replaced. So the reader must know the time.
+        if ![.kill, .wipe, .restart, .gateway, .day].contains(kind), insideGateways?.count == nil {
+            parts.append("for \(duration(seconds: seconds))")
+        }
+        return parts.joined(separator: ", ")
+    }
+
     /// A fault of the processes of nodes.
     fileprivate init(_ kind: Fault.Kind, _ action: Action, _ name: String, of nodes: [NodeID]) {
         self.init(kind: kind, nodes: nodes, text: "\(name) of \(nodes.named)", action: action)
@@ -108,9 +123,9 @@ extension ActiveFault {
 
 extension Fault.Pace {
     fileprivate var text: String {
-        let delay = delayMilliseconds > 0 ? [duration(UInt64(delayMilliseconds)) + " late"] : []
-        let rate = bytesPerSecond.map { ["\($0) bytes a second"] } ?? []
-        return (delay + rate).joined(separator: ", ")
+        let delay = delayMilliseconds > 0 ? ["latency of \(duration(UInt64(delayMilliseconds)))"] : []
+        let rate = bytesPerSecond.map { ["limit of \($0.counted("byte")) a second"] } ?? []
+        return (delay + rate).joined(separator: " and ")
     }
 }
 
@@ -135,18 +150,24 @@ extension Fault.DiskFault {
         }
     }
 
-    fileprivate func text(of nodes: String) -> String {
-        switch self {
-        case .stall: "stalled disk of \(nodes)"
-        case .slow(let milliseconds): "slow disk of \(nodes): \(duration(UInt64(milliseconds))) more for each sync"
-        case .full: "full disk of \(nodes)"
-        case .failWrite(let number): "failing disk of \(nodes): write \(number)"
-        case .failSync(let number): "failing disk of \(nodes): sync \(number)"
+    fileprivate func text(of nodes: [NodeID]) -> String {
+        let disks = "\(nodes.count == 1 ? "disk" : "disks") of \(nodes.named)"
+        return switch self {
+        case .stall: "stalled \(disks)"
+        case .slow(let milliseconds): "slow \(disks) (\(duration(UInt64(milliseconds))) more for each sync)"
+        case .full: "full \(disks)"
+        case .failWrite(let number): "failing \(disks) (at write number \(number))"
+        case .failSync(let number): "failing \(disks) (at sync number \(number))"
         }
     }
 }
 
-/// `3 s`, or `1500 ms`.
+private func duration(seconds: Double) -> String { duration(UInt64((seconds * 1_000).rounded())) }
+
+/// `2 h`, `3 s`, `1.5 s` or `200 ms`.
 private func duration(_ milliseconds: UInt64) -> String {
-    milliseconds % 1_000 == 0 && milliseconds > 0 ? "\(milliseconds / 1_000) s" : "\(milliseconds) ms"
+    guard milliseconds >= 1_000 else { return "\(milliseconds) ms" }
+    let units: [(name: String, size: UInt64)] = [("h", 3_600_000), ("min", 60_000), ("s", 1_000)]
+    let unit = units.first { milliseconds % $0.size == 0 }
+    return unit.map { "\(milliseconds / $0.size) \($0.name)" } ?? "\(Double(milliseconds) / 1_000) s"
 }

@@ -48,6 +48,7 @@ package struct ActiveFault: Codable, Hashable, Sendable {
         case .links: "link gate"
         case .disk: "disk gate"
         case .clock: "clock"
+        case .participant where action != nil: "signal"
         case .participant: kind.isInsideGateway ? "gateway" : "simulation"
         case .map: "cluster map"
         }

@@ -38,7 +38,7 @@ struct FaultyLinks {
             guard ring.count > 3 else {
                 throw .usage("a ring needs at least 4 nodes: with \(ring.count), all of them are neighbours")
             }
-            text = "between all nodes that are no neighbours"
+            text = "between all nodes that are not neighbours"
             nodes = ring
             // From each node to all but itself, the next one, and the one before.
             directions = ring.indices.flatMap { index in

@@ -44,17 +44,15 @@ struct FaultGroup: Sendable, CustomStringConvertible {
 package struct PlannedFault: Sendable, CustomStringConvertible {
     package var number: Int
     package var kind: FaultKind
-    /// Simulated microseconds since the start of the safety phase, or since the end of the fault `after`.
+    /// Simulated microseconds since the start of the safety phase.
     package var at: UInt64
     package var lasts: UInt64
     /// The position of the first node that it affects.
     package var node: Int
     /// The seed for all other random choices of this fault.
     package var seed: UInt64
-    /// What the fault of a scenario targets. Then `node` and `seed` mean nothing.
-    package var aim: FaultAim?
-    /// This fault waits until the fault with this number has ended, and its nodes have caught up.
-    package var after: Int?
+    /// The positions of the nodes that a test wants to hit, whatever the fault budget. `nil` = the fault chooses.
+    var targets: [Int]?
 
     package init(number: Int, kind: FaultKind, at: UInt64, lasts: UInt64, node: Int, seed: UInt64 = 1) {
         self.number = number
@@ -65,17 +63,13 @@ package struct PlannedFault: Sendable, CustomStringConvertible {
         self.seed = seed
     }
 
-    /// A fault of a scenario.
-    package init(number: Int, kind: FaultKind, at: UInt64, after: Int? = nil, lasts: UInt64, aim: FaultAim) {
-        self.init(number: number, kind: kind, at: at, lasts: lasts, node: 0)
-        self.after = after
-        self.aim = aim
+    package init(number: Int, kind: FaultKind, at: UInt64, lasts: UInt64, targets: [Int]) {
+        self.init(number: number, kind: kind, at: at, lasts: lasts, node: targets[0])
+        self.targets = targets
     }
 
     package var description: String {
-        let place = aim?.description ?? "node \(node + 1)"
-        let beginning = after.map { "\(Double(at) / 1e6) s after #\($0)" } ?? "at \(Double(at) / 1e6) s"
-        return "#\(number) \(kind) of \(place) \(beginning) for \(Double(lasts) / 1e6) s"
+        "#\(number) \(kind) of node \(node + 1) at \(Double(at) / 1e6) s for \(Double(lasts) / 1e6) s"
     }
 }
 

@@ -107,7 +107,7 @@ package struct WorldParameters: Sendable {
     package var interruptsBootstrap = false
     /// What the operators set after the bootstrap; `nil` = the usual ten minutes.
     package var deadAfterSeconds: UInt32?
-    /// The faults of a scenario, in any order. `nil` = the seed draws them.
+    /// The faults that a test has chosen, in any order. `nil` = the seed draws them.
     package var scenario: [PlannedFault]?
     /// Runs at the start of the phase with faults.
     var script: WorldScript?

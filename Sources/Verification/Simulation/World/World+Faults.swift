@@ -4,15 +4,13 @@ import SuanpanWire
 /// Injects the planned faults and ends them.
 extension World {
     func begin(_ fault: PlannedFault) {
-        // A fault that has waited too long for another one.
         if isHealing { return }
-        begun[fault.number] = (until: now + fault.lasts, nodes: [])
         guard !omitted.contains(fault.number) else { return }
         trace.add(.fault, at: now, node: fault.node, UInt64(fault.number), "\(fault)")
         service.disturb(at: now)
         let before = injected[fault.kind]
-        if let aim = fault.aim {
-            carryOut(fault, at: aim)
+        if let targets = fault.targets {
+            carryOut(fault, on: targets.map { machines[$0] })
         } else {
             var random = SeededRandom(seed: fault.seed)
             let machine = machines[fault.node]
@@ -25,13 +23,23 @@ extension World {
         ]
         if injected[fault.kind] == before, !strikesLater.contains(fault.kind) {
             trace.add(.notice, at: now, node: fault.node, 0, "#\(fault.number) finds nothing to break")
-            if fault.aim != nil { idle.append(fault.number) }
+        }
+    }
+
+    private func carryOut(_ fault: PlannedFault, on targets: [Machine]) {
+        switch fault.kind {
+        case .addNode: add(targets, after: 1_000, rebalance: true)
+        case .decommission: mapEditor.append(.decommission(targets.map(\.node)), as: .decommission)
+        case .wipe:
+            strikes(.wipe)
+            for machine in targets { wipe(machine, downFor: fault.lasts) }
+        default: preconditionFailure("\(fault.kind) takes no targets")
         }
     }
 
     /// Whether this fault always has an effect if its process runs. For the other kinds, the code that finds a target
     /// counts the effect.
-    func strikesAnyhow(_ fault: PlannedFault, _ machine: Machine) -> Bool {
+    private func strikesAnyhow(_ fault: PlannedFault, _ machine: Machine) -> Bool {
         switch fault.kind {
         case .kill, .powerOff, .slowNode, .clock, .clockDrift, .slowDisk, .garbage: machine.isUp
         case .pause: machine.isUp && now + fault.lasts > machine.pausedUntil
@@ -253,7 +261,7 @@ extension World {
     }
 
     /// Blocks these directions of the network until the fault ends.
-    func block(_ ways: [(Int, Int)], during fault: PlannedFault, resets: Bool) {
+    private func block(_ ways: [(Int, Int)], during fault: PlannedFault, resets: Bool) {
         for (from, to) in ways { network.block(from, to, by: 1) }
         if resets {
             for case let wire? in wires {

@@ -69,10 +69,10 @@ extension World {
     /// The nodes start on empty disks, now or long after the disaster recovery. Sometimes one of the disks comes back.
     func lose(_ lost: [Machine], _ fault: PlannedFault) {
         strikes(.lostDisks)
-        let returning = fault.aim == nil && disaster.random.oneIn(2) && !disaster.isOpen ? lost.first : nil
+        let returning = disaster.random.oneIn(2) && !disaster.isOpen ? lost.first : nil
         let old = returning.map { (machine: $0, disk: $0.disk, replica: $0.replica) }
         for one in lost {
-            one.isGone = fault.aim == nil && (one === returning || disaster.random.oneIn(3))
+            one.isGone = one === returning || disaster.random.oneIn(3)
             wipe(one, downFor: one.isGone ? disaster.random.within(3_000_000...12_000_000) : 100_000)
         }
         callOperators(isForced: false)
@@ -267,7 +267,7 @@ extension World {
     /// - Parameter plan: `nil` = nothing was lost.
     func recovered(by plan: DisasterRecovery.Plan?) {
         guard plan?.map.epoch ?? map.epoch >= disaster.recorded, plan != nil || !disaster.isForced else { return }
-        if parameters.scenario != nil || disaster.isForced && plan?.sources.isEmpty == true { strikes(.newEpoch) }
+        if disaster.isForced && plan?.sources.isEmpty == true { strikes(.newEpoch) }
         disaster.wantsRecovery = false
         disaster.isForced = false
         disaster.usesBackup = false

@@ -17,8 +17,6 @@ package struct SimulationResult: Sendable {
     /// How often each rare event in the code happened, and how often each kind of fault had an effect.
     package var rareEvents: [(name: String, count: UInt64)]
     package var faults: [(name: String, count: UInt64)]
-    /// Numbers of a scenario's faults that had no effect, or never began.
-    package var idle: [Int]
     /// Simulated microseconds from sending an instruction to its decision, in ascending order.
     package var latencies: [UInt64]
 }
@@ -49,7 +47,7 @@ extension World {
             coverage: checker.coverage, verdict: checker.verdict, undecided: undecided, latest: trace.latest,
             rareEvents: zip(RareEvent.allCases, rareEventsBefore).map { ($0.name, $0.count - $1) },
             faults: FaultKind.allCases.map { ("\($0)", injected[$0, default: 0]) },
-            idle: withoutEffect, latencies: latencies.sorted())
+            latencies: latencies.sorted())
     }
 
     /// Calls `body` with a line for every event that has a text.
@@ -85,10 +83,9 @@ extension World {
         for client in clients where client.role == .payer { client.workload.isPaying = true }
         clients.last?.agent?.depositors.open()
         simulatedOperator.isChanging = true
-        for (place, fault) in plan.enumerated() where fault.after == nil {
+        for (place, fault) in plan.enumerated() {
             queue.push(.fault(place), at: safetyStart + fault.at)
         }
-        waiting = plan.indices.filter { plan[$0].after != nil }
         if let script = parameters.script { play(script) }
         _ = run(until: safetyStart + UInt64(parameters.seconds) * 1_000_000)
     }

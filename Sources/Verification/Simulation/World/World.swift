@@ -64,14 +64,6 @@ package final class World {
     var injected: [FaultKind: UInt64] = [:]
     /// The functions that end the present faults, by number.
     var healing: [Int: () -> Void] = [:]
-    /// The faults that have begun, by number: when each one ends, and the nodes that a scenario's fault targets.
-    var begun: [Int: (until: UInt64, nodes: [Int])] = [:]
-    /// Indexes in the plan of faults that wait for the end of another one.
-    var waiting: [Int] = []
-    /// Numbers of a scenario's faults that had no target.
-    var idle: [Int] = []
-    /// The nodes that a scenario restarts one after the other. The first one restarts now.
-    var restarting: [Int] = []
     /// Whether the liveness phase has started.
     var isHealing = false
     /// When the cluster last started to get new work in the liveness phase.
@@ -232,7 +224,6 @@ package final class World {
             checkDays()
             checkMoney()
             emptyReplacedDisks()
-            continueScenario()
             queue.push(.interval, at: now + 1_000_000)
         }
     }
