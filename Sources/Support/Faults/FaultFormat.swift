@@ -141,8 +141,8 @@ struct FaultFormat {
 
     // MARK: - Links
 
-    /// `3`, `ring`, `{from: 1, to: 2, one-way: true}` or `{clients: 3}`. `{node: 3}` is the same as `3`, for faults that
-    /// need more keys.
+    /// `3`, `ring`, `{from: 1, to: 2, one-way: true}` or `{clients: 3}`. `{node: 3}` is the same as `3`, for faults
+    /// that need more keys.
     private func links(
         _ value: YAMLValue, _ kind: Fault.Kind, moreKeys: [String] = []
     ) throws(ConfigurationError) -> Fault.Links {

@@ -49,7 +49,8 @@ struct SimCommand: ParsableCommand {
     var standard = false
 
     @Option(
-        name: .customLong("for"), help: "Simulated time with faults, as in 20s or 5m. Without it, each world has its own.")
+        name: .customLong("for"),
+        help: "Simulated time with faults, as in 20s or 5m. Without it, each world has its own.")
     var duration: String?
     /// 0 if `duration` is no duration.
     var seconds: Int? { duration.map { Int(min(Double(seconds: $0) ?? 0, 1e9)) } }

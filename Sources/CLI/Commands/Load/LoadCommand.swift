@@ -33,7 +33,7 @@ struct LoadCommand: AsyncParsableCommand {
     @OptionGroup var location: WorkspaceOptions
     @Option(
         help: """
-            Payments per second (TPS), steps as in 20000:30s,80000:30s, or max: the maximum throughput, in a closed loop.
+            Payments per second (TPS), steps as in 20000:30s,80000:30s, or max for the most in a closed loop.
             """)
     var rate = "10000"
     @Option(in: 1...Limits.maximumRecords, help: .advanced("The batch size: the most payments in one request."))
