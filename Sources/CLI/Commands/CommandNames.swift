@@ -1,5 +1,7 @@
 import ArgumentParser
 import SuanpanCommandSupport
+import SuanpanExperiments
+import SuanpanFaults
 import SuanpanText
 
 /// Finds a command or an option that does not exist, and names the right one. The argument parser would call such a
@@ -9,10 +11,8 @@ enum CommandNames {
     /// word with the command before it.
     private static let commandGuesses = [
         "suanpan cluster up": ["start", "launch"],
-        "suanpan cluster down": ["stop", "shutdown"],
-        "suanpan cluster purge": [
-            "destroy", "clean", "cluster delete", "cluster remove", "cluster rm", "cluster reset",
-        ],
+        "suanpan cluster down": ["suanpan stop", "cluster stop", "cluster shutdown"],
+        "suanpan cluster purge": ["cluster destroy"],
         "suanpan cluster status": ["ps", "info", "health", "nodes", "cluster show"],
         "suanpan cluster list": ["cluster ls"],
         "suanpan cluster init": ["bootstrap"],
@@ -30,7 +30,7 @@ enum CommandNames {
         "suanpan admin decommission": ["remove-node", "drain", "admin remove"],
         "suanpan admin decommission NODE --cancel": ["cancel-decommission"],
         "suanpan admin rebalance --cancel": ["cancel-rebalance"],
-        "suanpan admin reopen": ["resume-payments"],
+        "suanpan admin reopen": ["resume-payments", "admin resume"],
         "suanpan chaos run": ["chaos start", "test"],
         "suanpan chaos run --dry-run": ["preview", "chaos validate", "chaos show"],
         "suanpan chaos report": ["chaos check", "compare"],
@@ -39,6 +39,7 @@ enum CommandNames {
         "suanpan pay": ["send", "transfer", "payment create"],
         "suanpan participants position": ["balance"],
         "suanpan participants reservations DEBTOR --cancel": ["cancel-reservations"],
+        "suanpan window cut-off": ["window close"],
         "suanpan window calendar hold --cancel": ["calendar release"],
         "suanpan --version": ["version"],
     ]
@@ -51,6 +52,7 @@ enum CommandNames {
         "--bandwidth": ["--rate"],
         "--delay": ["--latency"],
         "--for": ["--duration", "--time", "--seconds", "--budget"],
+        "--timeout": ["--wait"],
         "--out": ["--output", "-o", "--report", "--file", "--svg"],
         "--cities": ["--sites", "--zones", "--regions"],
         "--city": ["--site", "--zone", "--region"],
@@ -106,6 +108,7 @@ enum CommandNames {
         func guessed(_ guess: String) -> String? { commandGuesses.first { $0.value.contains(guess) }?.key }
         if word == "help" { return (path + ["--help"]).joined(separator: " ") }
         if let known = guessed("\(path[path.count - 1]) \(word)") { return known }
+        if path.last == "chaos", Scenario.builtIn.map(\.name).contains(word) { return "suanpan chaos run \(word)" }
         let all = Suanpan.paths
         // These commands all work on a cluster, and are easily mixed up. But 'gateway stop' must not lead to the
         // command that stops the whole cluster.

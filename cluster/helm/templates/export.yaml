@@ -29,8 +29,9 @@ spec:
             - -ec
             - |
               suanpan cluster connect --certificates /etc/suanpan
+              {{- $name := .Release.Name }}
               {{- range until (int .Values.nodes) }} \
-                --address {{ $.Release.Name }}-node-{{ add1 . }}-0.{{ $.Release.Name }}.{{ $.Release.Namespace }}.svc:7401
+                --address {{ $name }}-node-{{ add1 . }}-0.{{ $name }}.{{ $.Release.Namespace }}.svc:7401
               {{- end }}
               exec suanpan oversight export --admin 0.0.0.0:7421
           env: [{name: SUANPAN_DIR, value: /var/lib/suanpan/workspace}]
