@@ -5,6 +5,7 @@ import SuanpanWire
 extension World {
     func begin(_ fault: PlannedFault) {
         if isHealing { return }
+        begunFaults += 1
         guard !omitted.contains(fault.number) else { return }
         trace.add(.fault, at: now, node: fault.node, UInt64(fault.number), "\(fault)")
         service.disturb(at: now)

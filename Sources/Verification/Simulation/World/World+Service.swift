@@ -33,7 +33,7 @@ extension World {
 
     /// Only a world's first fault counts: a node that starts during a fault takes the delay for a distance.
     private var slowlyLedShard: ShardID? {
-        guard begun.count == 1, injected[.slowLinks] == 1 else { return nil }
+        guard begunFaults == 1, injected[.slowLinks] == 1 else { return nil }
         return topology.placements.map(\.shard).first { shard in
             guard let leader = leader(of: shard), machines[leader].engine?.membership(of: shard).voters.count ?? 0 >= 3
             else { return false }

@@ -62,6 +62,8 @@ package final class World {
     var safetyStart: UInt64 = 0
     /// For each kind, the number of faults that had an effect. A fault without an effect proves nothing.
     var injected: [FaultKind: UInt64] = [:]
+    /// How many faults of the plan have begun, also those that are omitted or had no effect.
+    var begunFaults = 0
     /// The functions that end the present faults, by number.
     var healing: [Int: () -> Void] = [:]
     /// Whether the liveness phase has started.
