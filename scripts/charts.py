@@ -152,7 +152,7 @@ def storage(*paths):
 
 def measure(program, rate):
     """The result of a load of authorised payments at this rate."""
-    load = {"rate": rate, "overload": True, "connections": 16, "authorise": "always", "warmUp": "3s", "for": "10s"}
+    load = {"rate": rate, "overload": True, "connections": 16, "authorise": "always", "warm-up": "3s", "for": "10s"}
     case = {"version": 1, "name": "curve", "cluster": {"nodes": 3, "shards": 6}, "load": load, "banks": "instant"}
     with tempfile.NamedTemporaryFile("w", suffix=".yaml") as file:
         print(json.dumps(case), file=file, flush=True)

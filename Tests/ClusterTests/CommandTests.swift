@@ -105,9 +105,9 @@ struct CommandTests {
 
     /// Presses Tab at the end of a line.
     @Test(arguments: [
-        (["clu"], ["cluster"]), (["fault", "kill", "a"], ["all"]), (["cluster", "cert"], ["certificates"]),
+        (["clu"], ["cluster"]), (["fault", "kill", "a"], ["all"]), (["admin", "cert"], ["certificates"]),
         (["cluster", "up", "--log-level", "de"], ["debug"]), (["load", "--mix", ""], ["transfers", "clearing"]),
-        (["load", "--credits", "a"], ["across"]), (["pay", "--kind", "pay"], ["payout"]),
+        (["chaos", "run", "--profile", "c"], ["city"]), (["pay", "--kind", "pay"], ["payout"]),
         (["participants", "set", "17", "--status", "act"], ["active"]), (["bench", "--case", "lo"], ["lone", "long"]),
     ])
     func bashCompletes(words: [String], with completions: [String]) throws {

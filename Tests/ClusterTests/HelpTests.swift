@@ -28,12 +28,14 @@ struct HelpTests {
         let path = "\(CommandHelp.repository)/\(folder)"
         let files = [path] + (FileManager.default.subpaths(atPath: path) ?? []).map { "\(path)/\($0)" }
         let reader = try AdviceReader(root)
+        // These quoted texts only look like commands.
+        let labels = ["agreement ended", "fault injection"]
         var count = 0
         // A stored measurement and the decision about the names quote earlier commands.
         for file in files where !["capacity-example.json", "0062-surface.md"].contains(where: file.hasSuffix) {
             guard let text = try? String(contentsOfFile: file, encoding: .utf8) else { continue }
             let commands = reader.commands(in: text)
-            #expect(commands.filter { !reader.exists($0) } == [], "\(file)")
+            #expect(commands.filter { !reader.exists($0) && !labels.contains($0) } == [], "\(file)")
             count += commands.count
         }
         #expect(count > 5)

@@ -71,7 +71,7 @@ struct OptionTests {
             (["--rate", "max", "--per-shard", "0"], "give 1 to 1000000"),
             (["--rate", "max", "--per-connection", "0"], "give 1 to 1000000"),
             (["--warm-up", "30s"], "shorter than the load"), (["--batch", "8193"], "1 to 8192"),
-            (["--credits", "far"], "'mix', 'inside' or 'across'"),
+            (["--credits", "far"], "see 'suanpan load --help-hidden'"),
         ] {
             let outcome = try run(["load"] + arguments)
             #expect(outcome.code == 64 && outcome.error.contains(says), "\(outcome)")

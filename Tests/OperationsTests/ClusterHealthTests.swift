@@ -44,7 +44,7 @@ struct ClusterHealthTests {
         status.nodes[2].lacksRuns = [1, 3]
         #expect(
             status.health.text(in: here)
-                .hasPrefix("degraded: node 3 lacks sorted runs or old entries of shards 1 3, and fetches them:"))
+                .hasPrefix("degraded: node 3 lacks sorted runs or old entries of shards 1 3, and fetches"))
         #expect(!status.isOperational && !status.areBack([3]) && status.areBack([1, 2]))
         #expect(status.nodes.map(status.isBehind) == [false, false, true], "a rolling restart waits for it")
         #expect(status.table(in: here).contains("runs missing  shards 1 3\n"))

@@ -343,7 +343,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Some nodes run Suanpan {{ $labels.version }}. These alerts are for <%version%>."
-          remedy: "Bring all nodes to one version, and renew alerts.yml: suanpan cluster generate monitoring<%dir%>"
+          remedy: "Run one version everywhere, and renew this file: suanpan cluster generate monitoring --out new<%dir%>"
           runbook: "docs/reference/metrics.md#alerts"
       # scraping a gateway fails
       - alert: SuanpanGatewayDown

@@ -27,7 +27,7 @@ enum CommandNames {
         "suanpan fault slow": ["latency", "delay"],
         "suanpan admin add-node": ["scale", "cluster add", "admin add"],
         "suanpan admin add-node --prepare": ["prepare-node"],
-        "suanpan admin decommission": ["remove-node", "drain", "admin remove"],
+        "suanpan admin decommission": ["remove-node", "drain", "admin remove", "cluster remove"],
         "suanpan admin decommission NODE --cancel": ["cancel-decommission"],
         "suanpan admin rebalance --cancel": ["cancel-rebalance"],
         "suanpan admin reopen": ["resume-payments", "admin resume"],
@@ -44,7 +44,14 @@ enum CommandNames {
         "suanpan --version": ["version"],
     ]
 
-    /// The same for options. The first one that the command has is meant.
+    /// The advice for a guess that names a node. The usual one would affect all nodes, or take the node for a fault.
+    private static let nodeGuesses = [
+        "stop": "did you mean 'suanpan fault kill NODE'?",
+        "start": "did you mean 'suanpan cluster restart NODE'?",
+        "unpause": "did you mean 'suanpan fault heal', without the node?",
+    ]
+
+    /// The right options for what people try. The first one that the command has is meant.
     private static let optionGuesses: KeyValuePairs = [
         "--rate": ["--tps", "--rps", "--qps"],
         "--rate max": ["--max"],
@@ -56,7 +63,7 @@ enum CommandNames {
         "--out": ["--output", "-o", "--report", "--file", "--svg"],
         "--cities": ["--sites", "--zones", "--regions"],
         "--city": ["--site", "--zone", "--region"],
-        "--address": ["--seed", "--host"],
+        "--address": ["--host"],
         "--debtor": ["--from", "--payer"],
         "--creditor": ["--to", "--payee"],
         "--detach": ["-d", "--background"],
@@ -93,6 +100,12 @@ enum CommandNames {
                 // An id is an argument of the default subcommand, as in 'suanpan payment 17-1-20261123-42'.
                 if group.defaultSubcommand != nil, word.first?.isNumber == true { break }
                 if group.defaultSubcommand == BackupRun.self { break }
+                // The suggested command must work on the cluster that the user has named.
+                let words = arguments.flatMap { $0.hasPrefix("--dir=") ? ["--dir", String($0.dropFirst(6))] : [$0] }
+                Terminal.workspace = words.drop { $0 != "--dir" }.dropFirst().first
+                if path.last == "cluster", let advice = nodeGuesses[word], isNode(after: word, in: arguments) {
+                    throw Failure.usage("unknown command '\(word)': \(advice)")
+                }
                 let names = command.shown.map { $0.name }.joined(separator: ", ")
                 let advice = meant(by: word, after: path).map { "did you mean '\($0)'?" } ?? "choose one of \(names)"
                 throw Failure.usage("unknown command '\(word)': \(advice)")
@@ -103,6 +116,10 @@ enum CommandNames {
         return command.configuration.defaultSubcommand ?? command
     }
 
+    private static func isNode(after word: String, in arguments: [String]) -> Bool {
+        arguments.drop { $0 != word }.dropFirst().first.flatMap { Target($0) } != nil
+    }
+
     /// The whole command for a word that is a known guess, is misspelt, or belongs to another command.
     private static func meant(by word: String, after path: [String]) -> String? {
         func guessed(_ guess: String) -> String? { commandGuesses.first { $0.value.contains(guess) }?.key }
@@ -110,8 +127,8 @@ enum CommandNames {
         if let known = guessed("\(path[path.count - 1]) \(word)") { return known }
         if path.last == "chaos", Scenario.builtIn.map(\.name).contains(word) { return "suanpan chaos run \(word)" }
         let all = Suanpan.paths
-        // These commands all work on a cluster, and are easily mixed up. But 'gateway stop' must not lead to the
-        // command that stops the whole cluster.
+        // These commands all work on a cluster, and are easily mixed up. A guess after any other command must
+        // not lead to one that changes the whole cluster.
         let related = ["cluster", "fault", "admin", "chaos"]
         let scope = path.count == 2 && related.contains(path[1]) ? [path[0]] : path.prefix(2)
         if let known = guessed(word), known.hasPrefix(scope.joined(separator: " ")) { return known }

@@ -122,7 +122,9 @@ package enum Program {
         if message.hasSuffix(".") { message.removeLast() }
         let details = Suanpan.fullMessage(for: error)
         if !message.contains(": "), let help = details.firstMatch(of: /See ('[^']+ --help')/) {
-            message += ": see \(help.1)"
+            // The argument parser gives no help for the value of a hidden option.
+            let isHidden = message.contains("is invalid for") && !details.contains("\nHelp:")
+            message += ": see \(isHidden ? help.1.replacing("--help", with: "--help-hidden") : help.1)"
         }
         // The help of the argument says which values it takes.
         if let help = details.firstMatch(of: /\nHelp: +(.+)/) { message += "\n  \(help.1)" }

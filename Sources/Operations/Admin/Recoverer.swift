@@ -236,8 +236,7 @@ package struct Recoverer: Sendable {
                 """
         case .silent(let nodes):
             reason =
-                "node \(nodes[0]) runs and is unresponsive: 'suanpan fault heal' continues a "
-                + "paused node, 'suanpan cluster restart \(nodes[0])' starts it again"
+                "node \(nodes[0]) runs and is unresponsive: 'suanpan cluster restart \(nodes[0])' starts it again"
         case .running(let node): reason = "node \(node) is not lost, it runs with its data: leave out --lost \(node)"
         case .givenUp(let node):
             reason =

@@ -6,7 +6,7 @@ struct GenerateMonitoring: ParsableCommand {
         commandName: "monitoring", abstract: "Write Prometheus's targets and alerts, and a dashboard for Grafana.",
         discussion: """
             The files are prometheus.yml, alerts.yml and grafana.json. For a local cluster, the targets follow the \
-            nodes. Otherwise write the files anew when nodes come or go.
+            nodes. Otherwise write the files anew, into another folder, when nodes come or go.
 
             Example:
               suanpan cluster generate monitoring

@@ -114,8 +114,9 @@ struct PayCommand: PaymentRetry {
             let route = await options.route(from: debtor, to: creditor)
             Terminal.note("\(id ?? PaymentID(payment.id))  submitting \(payment.money), \(route)")
         }
-        // A card network may take as long as the default timeout, and the cluster's rejection comes after that.
-        let wait = options.timeout.duration + .seconds(card == nil ? 0 : 2)
+        // The wait outlasts the authoriser's time, and the rejection that follows it. A card network has ten seconds.
+        let authorisation = max(responseTimeout?.duration ?? .zero, .seconds(card == nil ? 0 : 10))
+        let wait = options.givenTimeout?.duration ?? max(options.timeout.duration, authorisation + .seconds(2))
         try await options.finish(options.pay(payment, as: id, with: client, isRepeated: isRepeated, wait: wait))
     }
 

@@ -12,11 +12,14 @@ import SuanpanWorkspace
 /// What all commands that pay have in common: their options, and how they submit, wait and report.
 struct PaymentOptions: ParsableArguments {
     @OptionGroup var location: WorkspaceOptions
-    @Option(in: DurationOption.timeouts, help: "How long to wait for a reply, and for a payment's outcome.")
-    var timeout = DurationOption(seconds: 10)
+    @Option(
+        name: .customLong("timeout"), in: DurationOption.timeouts,
+        help: "How long to wait for a reply, and for a payment's outcome (usually 10s).")
+    var givenTimeout: DurationOption?
     @OptionGroup var output: OutputOptions
 
     var workspace: Workspace { location.workspace }
+    var timeout: DurationOption { givenTimeout ?? DurationOption(seconds: 10) }
 
     func client(of participant: ParticipantID) throws -> SuanpanClient {
         try workspace.admin.asParticipant(participant, timeout: timeout.duration)
@@ -71,10 +74,15 @@ struct PaymentOptions: ParsableArguments {
         if report.outcome == .dayNotOpen, (try? await workspace.nodesBehindClock())?.isEmpty == false {
             report.remark = "this machine's clock has jumped: if it is right, run 'suanpan cluster up'"
         }
-        if report.outcome == .authorisationRequired, payment.authoriser == nil {
+        // After an earlier try, the purchase may have been resumed and paid, although this id stays rejected.
+        if report.outcome == .authorisationRequired, payment.authoriser == nil, !isRepeated {
             report.remark = "or pay under a new id with --authorise, which asks the bank"
         }
-        if result == .expired { report.remark = "if you have never sent this payment, give its id today's date" }
+        if result == .expired {
+            report.remark =
+                "only if you have never sent this payment, give its id today's date: "
+                + "otherwise it may be paid twice"
+        }
         return report
     }
 
