@@ -43,7 +43,7 @@ struct TopologyDigestTests {
             let blamesItself = machine.engine?.notVoting(.directory)?.why.contains("another bootstrap") == true
             #expect(blamesItself == (machine.node == misled))
             let texts = machine.log.flatMap { $0.fields.map(\.value) }
-            #expect(texts.contains { $0.contains("node 2") && $0.contains("'\(key)'") }, "\(texts)")
+            #expect(texts.contains { $0.contains("node 2") && $0.contains("'\(key.rawValue)'") }, "\(texts)")
         }
     }
 
@@ -60,7 +60,8 @@ struct TopologyDigestTests {
             return #expect(client.refusals[0] == nil && client.connection != nil)
         }
         let refusal = try #require(client.refusals[0])
-        #expect(refusal.code == .wrongCluster && refusal.message.contains("'\(key)'") && client.connection == nil)
+        #expect(
+            refusal.code == .wrongCluster && refusal.message.contains("'\(key.rawValue)'") && client.connection == nil)
     }
 
     @Test("addresses, cities, latencies and what operators set may change")
