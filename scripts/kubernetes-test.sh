@@ -41,6 +41,8 @@ finish() {
     if ((code != 0 && code != 130)); then
         cat "$work/refusal"
         kubectl get pods -o wide
+        # Only the events say why a container is not created.
+        kubectl events --types Warning | tail -n 30
         for pod in $(kubectl get pods -o name); do kubectl logs "$pod" --all-containers --prefix --tail 8; done
     fi >&2
     if [ -z "${IS_OWN:-}" ]; then
