@@ -29,9 +29,9 @@ spec:
             - -ec
             - |
               suanpan cluster connect --certificates /etc/suanpan
-              {{- $name := .Release.Name }}
+              {{- $release := .Release.Name }}
               {{- range until (int .Values.nodes) }} \
-                --address {{ $name }}-node-{{ add1 . }}-0.{{ $name }}.{{ $.Release.Namespace }}.svc:7401
+                --address {{ $release }}-node-{{ add1 . }}-0.{{ $release }}.{{ $.Release.Namespace }}.svc:7401
               {{- end }}
               exec suanpan oversight export --admin 0.0.0.0:7421
           env: [{name: SUANPAN_DIR, value: /var/lib/suanpan/workspace}]
