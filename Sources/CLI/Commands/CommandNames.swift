@@ -44,11 +44,11 @@ enum CommandNames {
         "suanpan --version": ["version"],
     ]
 
-    /// The advice for a guess that names a node. The usual one would affect all nodes, or take the node for a fault.
-    private static let nodeGuesses = [
-        "stop": "did you mean 'suanpan fault kill NODE'?",
-        "start": "did you mean 'suanpan cluster restart NODE'?",
-        "unpause": "did you mean 'suanpan fault heal', without the node?",
+    /// The advice for a guess with a target, such as one node. The commands above work on the whole cluster instead.
+    private static let targetGuesses = [
+        "stop": "did you mean 'suanpan fault kill TARGET'?",
+        "start": "did you mean 'suanpan cluster restart TARGET'?",
+        "unpause": "did you mean 'suanpan fault heal', without the target?",
     ]
 
     /// The right options for what people try. The first one that the command has is meant.
@@ -103,7 +103,7 @@ enum CommandNames {
                 // The suggested command must work on the cluster that the user has named.
                 let words = arguments.flatMap { $0.hasPrefix("--dir=") ? ["--dir", String($0.dropFirst(6))] : [$0] }
                 Terminal.workspace = words.drop { $0 != "--dir" }.dropFirst().first
-                if path.last == "cluster", let advice = nodeGuesses[word], isNode(after: word, in: arguments) {
+                if path.last == "cluster", let advice = targetGuesses[word], hasTarget(after: word, in: arguments) {
                     throw Failure.usage("unknown command '\(word)': \(advice)")
                 }
                 let names = command.shown.map { $0.name }.joined(separator: ", ")
@@ -116,8 +116,8 @@ enum CommandNames {
         return command.configuration.defaultSubcommand ?? command
     }
 
-    private static func isNode(after word: String, in arguments: [String]) -> Bool {
-        arguments.drop { $0 != word }.dropFirst().first.flatMap { Target($0) } != nil
+    private static func hasTarget(after word: String, in arguments: [String]) -> Bool {
+        arguments.drop { $0 != word }.dropFirst().first?.hasPrefix("-") == false
     }
 
     /// The whole command for a word that is a known guess, is misspelt, or belongs to another command.

@@ -80,8 +80,8 @@ struct PaymentOptions: ParsableArguments {
         }
         if result == .expired {
             report.remark =
-                "only if you have never sent this payment, give its id today's date: "
-                + "otherwise it may be paid twice"
+                "if this is your first try, give the id today's date. "
+                + "If you have sent it before, a new date may pay twice"
         }
         return report
     }
