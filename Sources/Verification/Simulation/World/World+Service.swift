@@ -31,9 +31,10 @@ extension World {
         !network.isPartitioned(a, b) && max(network.delay(a, b), network.delay(b, a)) <= 20_000
     }
 
-    /// Only a world's first fault counts: a node that starts during a fault takes the delay for a distance.
+    /// The fault's delay is within `Limits.cityDistance`, so a node that starts meanwhile takes it for a distance.
+    /// Therefore only a world's first fault counts, and only until a node restarts, as it does for an upgrade.
     private var slowlyLedShard: ShardID? {
-        guard begunFaults == 1, injected[.slowLinks] == 1 else { return nil }
+        guard begunFaults == 1, injected[.slowLinks] == 1, machines.allSatisfy({ $0.life == 1 }) else { return nil }
         return topology.placements.map(\.shard).first { shard in
             guard let leader = leader(of: shard), machines[leader].engine?.membership(of: shard).voters.count ?? 0 >= 3
             else { return false }
