@@ -127,10 +127,11 @@ struct AuthorisationTests {
         let cluster = try LoopbackCluster(
             behaviour: .init(delay: .milliseconds(200), holdsUntil: replyFollows ? 0 : .max, bankTime: .zero))
         defer { try? cluster.stop() }
-        var configuration = try Self.configuration(cluster, .rate(2_000, seconds: 0.5))
+        // All payments leave at once. After a node has seemed silent, the client would hold them until it gets a reply.
+        var configuration = try Self.configuration(cluster, .rate(1_000_000, seconds: 0.001))
         configuration.batch = batch
         let result = try await LoadRunner.run(configuration)
-        #expect(result.sent == 1_000 && result.accepted == 1_000 && result.unknown == 0)
+        #expect(result.sent == 1_000 && result.accepted == 1_000 && result.unknown == 0, "\(result)")
     }
 
     @Test("the payments of one debtor can be measured apart from the others")

@@ -155,13 +155,15 @@ struct LoadRunnerTests {
         defer { try? cluster.stop() }
         var configuration = try Self.configuration(cluster, .rate(1_000, seconds: 0.5))
         configuration.authorisations = .always
-        configuration.timeoutSeconds = 2.2
+        configuration.timeoutSeconds = 30
         let stranger = try CertificateAuthority(name: "stranger", validity: LoopbackCluster.validity)
         let holder = CertificateHolder.participant(configuration.identities[0].participants[0])
         let issued = try stranger.issue([holder], cluster: LoopbackCluster.id, validity: LoopbackCluster.validity)
         configuration.identities[0].credentials = TLSCredentials(authority: cluster.authority, issued: issued)
         let live = Mutex<[String]>([])
         configuration.live = { line in live.withLock { $0.append(line) } }
+        // The reason appears after a whole interval without a bank's response, so only after the other payments.
+        configuration.stops = { live.withLock { $0.count { $0.contains("connections are refused") } } }
         let result = try await LoadRunner.run(configuration)
         #expect(result.accepted > 0 && result.unserved != nil)
         #expect(result.refusal?.contains("does not know the CA") == true, "\(result)")

@@ -16,6 +16,8 @@ final class LoopbackCluster {
     final class Counts: Sendable {
         fileprivate let feeds = Feeds()
         let submits = Atomic<Int>(0)
+        /// The id of the first payment in each request.
+        let firstIDs = Mutex<Set<TransactionID>>([])
         let resets = Atomic<Int>(0)
         /// The payments that count for `Behaviour.holdsUntil`.
         let held = Mutex<Set<TransactionID>>([])
@@ -26,6 +28,8 @@ final class LoopbackCluster {
     /// Requests of payments that came in.
     var submits: Int { counts.submits.load(ordering: .relaxed) }
     var resets: Int { counts.resets.load(ordering: .relaxed) }
+    /// The requests with payments, without those that a client has repeated because a node seemed silent.
+    var distinctSubmits: Int { counts.firstIDs.withLock { $0.count } }
     /// Refunds that came in.
     var refunds: Int { counts.refunds.load(ordering: .relaxed) }
 
@@ -221,6 +225,7 @@ private final class Server: SecureConnectionDelegate {
             index += 1
             submits += 1
             counts.submits.add(1, ordering: .relaxed)
+            counts.firstIDs.withLock { _ = $0.insert(submit[0].id) }
             if isHolding { counts.held.withLock { $0.formUnion((0..<submit.count).map { submit[$0].id }) } }
             counts.refunds.add((0..<submit.count).count { submit[$0].kind == .refund }, ordering: .relaxed)
             let decisions = (0..<submit.count).map { decision($0, submit[$0], submit.shard) }

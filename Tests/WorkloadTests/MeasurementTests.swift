@@ -86,7 +86,7 @@ struct MeasurementTests {
         let result = try await LoadRunner.run(configuration)
         #expect(result.accepted == result.sent && result.accepted > 10_000)
         // Each shard gets a request that is not full at the end, and when its payments have waited for a second.
-        #expect(cluster.submits <= Int(result.accepted) / 500 + 6 * (1 + Int(result.seconds)))
+        #expect(cluster.distinctSubmits <= Int(result.accepted) / 500 + 6 * (1 + Int(result.seconds)))
     }
 
     @Test("a journal kept until the end is the journal written on the way")
