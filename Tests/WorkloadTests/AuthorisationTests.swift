@@ -127,7 +127,7 @@ struct AuthorisationTests {
         let cluster = try LoopbackCluster(
             behaviour: .init(delay: .milliseconds(200), holdsUntil: replyFollows ? 0 : .max, bankTime: .zero))
         defer { try? cluster.stop() }
-        // All payments leave at once. After a node has seemed silent, the client would hold them until it gets a reply.
+        // All payments leave at once, because a client holds back later payments while a node does not reply.
         var configuration = try Self.configuration(cluster, .rate(1_000_000, seconds: 0.001))
         configuration.batch = batch
         let result = try await LoadRunner.run(configuration)

@@ -162,7 +162,7 @@ struct LoadRunnerTests {
         configuration.identities[0].credentials = TLSCredentials(authority: cluster.authority, issued: issued)
         let live = Mutex<[String]>([])
         configuration.live = { line in live.withLock { $0.append(line) } }
-        // The reason appears after a whole interval without a bank's response, so only after the other payments.
+        // The load runs until it reports the refusal. It does so only after a whole interval in which no bank responds.
         configuration.stops = { live.withLock { $0.count { $0.contains("connections are refused") } } }
         let result = try await LoadRunner.run(configuration)
         #expect(result.accepted > 0 && result.unserved != nil)
