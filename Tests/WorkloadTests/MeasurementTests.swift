@@ -93,13 +93,17 @@ struct MeasurementTests {
     func kept() async throws {
         let cluster = try LoopbackCluster()
         defer { try? cluster.stop() }
-        var configuration = try Self.bureau(cluster, .rate(20_000, seconds: 1))
+        // The journal must outgrow one chunk of memory. The replies pace the load, so a slow build has no time-outs.
+        var configuration = try Self.bureau(cluster, .maximum(seconds: 3_600))
+        configuration.window = 500
+        configuration.stop(afterAccepting: 20_000)
         configuration.journalPath = "/tmp/suanpan-load-\(getpid())-kept.journal"
         configuration.journalKept = 0
         defer { unlink(configuration.journalPath!) }
         let result = try await LoadRunner.run(configuration)
         let lines = LoadRunnerTests.lines(configuration.journalPath!)
-        #expect(result.accepted == 20_000 && Set(lines).count == 20_000)
+        #expect(result.accepted == result.sent && result.accepted > 20_000)
+        #expect(lines.count == result.accepted && Set(lines).count == lines.count)
         #expect(lines.allSatisfy { $0.hasPrefix("{\"id\":\"") && $0.contains("\"outcome\":\"accepted\"") })
     }
 
