@@ -4,7 +4,11 @@ import Testing
 /// Clusters of real processes on real disks that need the machine for themselves, most of them because their speed is
 /// measured. One test runs at a time.
 @Suite(.serialized)
-struct TimedProcesses {}
+struct TimedProcesses {
+    /// Lets the disk finish the writes of the build, and the deletions of the previous test. Otherwise the kernel does
+    /// that during this test. It can stall all nodes for half a second, and then leaders hand their shards over.
+    init() { sync() }
+}
 
 /// Clusters of real processes on real disks, with injected faults. As many tests run at a time as the machine has
 /// cores.
