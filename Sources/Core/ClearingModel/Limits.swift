@@ -30,6 +30,7 @@ public enum Limits {
     /// alone gets half. Further requests get `overloaded`.
     public static let maximumReads = 65_536
     /// Reads of earlier payments that a node has under way at the same time, for queries and duplicate checks.
+    /// Requests that wait for the same entry count as one read, if the table of its segment is in memory.
     public static let originalReads = 16
     /// Possible duplicates that wait on a node to be compared with their originals. A participant that has used its
     /// share gets `overloaded` for all further payments.
@@ -56,16 +57,19 @@ public enum Limits {
     /// While this many bytes wait for a connection, its subscriptions get nothing. They continue from their cursors
     /// later. Reading the log again is expensive, so the lines of one full entry (1.3 MB) must not fill the window.
     public static let feedWindowBytes = 4 << 20
-    /// A node reads at most this many bytes of old entries for subscribers at a time. A single entry may be larger.
+    /// A node reads this many bytes of old entries for subscribers at a time, and the extra records of `feedRecords`.
+    /// A single entry may be larger.
     public static let feedReadBytes = 256 << 10
     /// Old records that a node looks at for subscribers in a tick. It adds twice as many as it has applied meanwhile,
-    /// up to `feedExtraRecords`, so that a subscriber gains on any load.
+    /// up to `feedExtraRecords`, so that a subscriber gains on the load.
     public static let feedRecords = maximumRecords
     /// Replaces `feedRecords` on a busy node, for subscribers that miss more than `feedShortGap` records. It takes 0.2
     /// ms.
     public static let feedBusyRecords = 512
     public static let feedShortGap: UInt64 = 262_144
-    public static let feedExtraRecords = 2 * maximumRecords
+    /// An overloaded node applies several full entries during one read for its subscribers. With a lower limit, they
+    /// fall further behind, until their authorisation requests time out.
+    public static let feedExtraRecords = 8 * maximumRecords
 
     // Cluster
     public static let maximumNodes = 64

@@ -77,6 +77,14 @@ struct DuplicateCheckTests {
         cluster.settle()
     }
 
+    /// Sends each payment in a request of its own, as a client does after a failover. Returns the requests' numbers.
+    private func repeatWhileDiskIsHeld(_ payments: [Instruction]) -> [UInt64] {
+        leader.holdsDisk = true
+        let requests = payments.map { scenario.submit($0) }
+        cluster.run(milliseconds: 20)
+        return requests
+    }
+
     /// Performs what the disk holds back, again and again, until `isOver` or until nothing is left to read.
     private func releaseReads(until isOver: () -> Bool = { false }) {
         while !isOver(), leader.heldOperations.contains(where: { Self.isRead($0.kind) }) {
@@ -98,6 +106,37 @@ struct DuplicateCheckTests {
             expect(.duplicate, try decide([batch])[0], like: first)
         }
         #expect(count == 1)
+    }
+
+    @Test("one by one have as many entries read at a time as the limit allows")
+    func severalEntries() throws {
+        let payments = batch(UInt64(40 * Limits.originalReads))
+        let first = try stride(from: 0, to: payments.count, by: 40).flatMap {
+            try decide([Array(payments[$0..<$0 + 40])])[0]
+        }
+        let requests = repeatWhileDiskIsHeld(payments)
+        #expect(leader.heldOperations.count { Self.isRead($0.kind) } == Limits.originalReads)
+        #expect(reads { releaseReads() } == Limits.originalReads)
+        expect(.duplicate, requests.flatMap { scenario.client.decisions[$0] ?? [] }, like: first)
+        #expect(leader.engine?.inspectResources().originalReads == 0)
+    }
+
+    @Test("one by one ask peers within the limit, if the read that they share fails", arguments: [true, false])
+    func failedSharedRead(isDamaged: Bool) throws {
+        let payments = batch(100)
+        let first = try decide([payments])[0]
+        if isDamaged {
+            try #require(leader.disk.flip(payments[0].id))
+        } else {
+            leader.disk.fault = { Self.isRead($0) ? DiskError(code: 24, message: "too many open files") : nil }
+        }
+        let requests = repeatWhileDiskIsHeld(payments)
+        leader.holdsDisk = false
+        cluster.releaseDisk(leader)
+        #expect(leader.engine?.inspectResources().originalReads == Limits.originalReads)
+        cluster.run(milliseconds: 50)
+        expect(.duplicate, requests.flatMap { scenario.client.decisions[$0] ?? [] }, like: first)
+        #expect(leader.engine?.inspectResources().originalReads == 0)
     }
 
     @Test("by thousands do not delay another participant's query")

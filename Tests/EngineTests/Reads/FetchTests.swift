@@ -204,6 +204,6 @@ struct FetchTests {
         let ids = Array(repeating: debit(1).id, count: Limits.connectionWindowRequests + 1)
         let client = send(ids, as: stranger, to: leader.node)
         #expect(client.refusals[UInt64(ids.count)]?.code == .overloaded && client.refusals[1] == nil)
-        #expect(leader.engine?.inspectResources().originalReads == Limits.originalReads)
+        #expect(leader.engine?.inspectResources().originalReads == 1, "all wait for the same entry")
     }
 }

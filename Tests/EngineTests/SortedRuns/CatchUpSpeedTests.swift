@@ -14,7 +14,7 @@ struct CatchUpSpeedTests {
 
         init(_ scenario: Scenario) { self.scenario = scenario }
 
-        /// Sends one request, and lets one tick pass.
+        /// Sends payments in as few requests as possible, and lets one tick pass.
         func tick(_ records: UInt64) {
             var payment = scenario.payment(0, from: 0, to: 1, amount: 1)
             let (day, creditors) = (scenario.day, scenario.participants)
@@ -25,9 +25,11 @@ struct CatchUpSpeedTests {
                 return payment
             }
             count += records
-            let request = scenario.submit(payments)
+            let requests = stride(from: 0, to: payments.count, by: Limits.maximumRecords).map {
+                scenario.submit(Array(payments[$0...].prefix(Limits.maximumRecords)))
+            }
             scenario.cluster.run(milliseconds: 5)
-            #expect(scenario.client.refusals[request] == nil)
+            #expect(requests.allSatisfy { scenario.client.refusals[$0] == nil })
         }
     }
 
@@ -73,5 +75,20 @@ struct CatchUpSpeedTests {
         #expect(sequences.elementsEqual((0..<UInt64(sequences.count)).map { 10_000 + $0 * 100 }))
         let scanned = UInt64(sequences.count) * 100
         #expect((ticks * records * 3 / 2...ticks * records * 3).contains(scanned), "\(scanned) records")
+    }
+
+    /// The ticks of an overloaded node are rare, so it applies several full entries in each.
+    @Test("a subscriber that has missed a failover gains on an overload")
+    func subscriberInOverload() throws {
+        let scenario = try Scenario(nodes: 1, shards: 1) { $0.logOptions.segmentBytes = 64 << 20 }
+        let (cluster, load) = (scenario.cluster, Load(scenario))
+        cluster.connect(scenario.client, to: cluster.machines[0].node)
+        let records = UInt64(2 * Limits.maximumRecords)
+        for _ in 0..<4 { load.tick(records) }
+        let listener = Listener(scenario, [.participant(scenario.participants[2])], from: .zero)
+        for _ in 0..<8 { load.tick(records) }
+        let sequences = listener.lines.map(\.payment.id.sequence)
+        let isUpToDate = sequences.elementsEqual(stride(from: 10_000, to: 10_000 + load.count, by: 100))
+        #expect(isUpToDate, "\(sequences.count * 100) of \(load.count) records")
     }
 }

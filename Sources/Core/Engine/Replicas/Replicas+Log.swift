@@ -99,14 +99,18 @@ extension Replicas {
     }
 
     /// Reads the first of these records, as many as are in one entry. `then` gets them, or none and the reason.
+    /// It never runs before this method has returned.
+    ///
+    /// - Returns: whether the request shares a read that is under way.
+    @discardableResult
     func readRecords(
         _ ordinals: ArraySlice<Ordinal>, of shard: ShardID, then: @escaping ([StoredRecord], ReadFailure?) -> Void
-    ) {
+    ) -> Bool {
         let token = expect { event in
             if case .records(_, let records) = event { then(records, nil) }
             if case .readFailed(_, let failure) = event { then([], failure) }
         }
-        log.readRecords(
+        return log.readRecords(
             shard: shard, ordinals: ordinals, token: token, ops: &context.effects.disk, events: &logEvents)
     }
 

@@ -39,12 +39,15 @@ extension NodeLog {
     ///
     /// The event brings the payments that are in the same entry as the first one, so request the others afterwards. The
     /// log reads the entry once for all who wait for it, and checks its checksum.
+    ///
+    /// - Returns: whether the request shares a read that is under way. Such a request causes no work for the disk.
+    @discardableResult
     package mutating func readRecords(
         shard: ShardID, ordinals: ArraySlice<Ordinal>, token: UInt64, ops: inout [DiskOperation],
         events: inout [LogEvent]
-    ) {
+    ) -> Bool {
         defer { disk.drain(to: &ops) }
-        start(ReadRequest(shard: shard, content: .records(ordinals), token: token), &events)
+        return readRecords(ReadRequest(shard: shard, content: .records(ordinals), token: token), ordinals, &events)
     }
 
     /// Starts a read. If the read had to wait for a table, starts it again when the table is in memory.
@@ -169,33 +172,44 @@ extension NodeLog {
 
     // MARK: - Payments
 
-    private mutating func readRecords(_ read: ReadRequest, _ ordinals: ArraySlice<Ordinal>, _ events: inout [LogEvent])
-    {
-        guard let ordinal = ordinals.first else { return events.append(.readFailed(token: read.token, .notFound)) }
+    /// Returns whether the request shares a read that is under way.
+    @discardableResult
+    private mutating func readRecords(
+        _ read: ReadRequest, _ ordinals: ArraySlice<Ordinal>, _ events: inout [LogEvent]
+    ) -> Bool {
+        guard let ordinal = ordinals.first else {
+            events.append(.readFailed(token: read.token, .notFound))
+            return false
+        }
         let slot = slot(read.shard)
         if let entry = staged.entry(of: read.shard, with: ordinal) {
-            return take(ordinals, of: entry.index, entry.payload, for: read, &events)
+            take(ordinals, of: entry.index, entry.payload, for: read, &events)
+            return false
         }
         for extent in logs[slot].index.candidates(ordinal) {
             var found = read.searched?.segment == extent.segment ? read.searched?.ref : nil
             if let table = table(of: extent, for: read) {
                 found = table.find(slot: slot, ordinal: ordinal, in: extent)
             } else if found == nil {
-                return search(ordinal, in: extent, for: read)
+                search(ordinal, in: extent, for: read)
+                return false
             }
             guard let ref = found, extent.contains(ref.index) else { continue }
             let address = LogAddress(segment: extent.segment, offset: Int(ref.offset))
             if let payload = checked.find(address, of: read.shard) {
-                return take(ordinals, of: ref.index, payload, for: read, &events)
+                take(ordinals, of: ref.index, payload, for: read, &events)
+                return false
             }
             let offset = EntryHeader.recordOffset(Int(ordinal.rawValue - ref.firstOrdinal))
             guard offset + Instruction.size <= ref.length else { break }
-            guard reads.wait(read, for: address) else { return }
+            guard reads.wait(read, for: address) else { return true }
             let part = ReadJob.Part(offset: Int(ref.offset), count: Int(ref.length), refs: [ref])
             let job = ReadJob(request: read, segment: extent.segment, parts: [part])
-            return reads.start(job, synced: batches.synced, &disk)
+            reads.start(job, synced: batches.synced, &disk)
+            return false
         }
         events.append(.readFailed(token: read.token, holes(of: read.shard).isEmpty ? .notFound : .damaged))
+        return false
     }
 
     private mutating func finishRecords(_ job: ReadJob, _ events: inout [LogEvent]) {
@@ -204,7 +218,12 @@ extension NodeLog {
         let readers = reads.stopWaiting(for: address)
         if let payload = job.parts[0].bytes, payload.checksum == ref.checksum, payload.count == ref.length {
             checked.keep(payload, from: address)
-            for read in readers { start(read, &events) }
+            for read in readers {
+                guard case .records(let ordinals) = read.content else {
+                    preconditionFailure("only reads of payments wait for an entry")
+                }
+                take(ordinals, of: ref.index, payload, for: read, &events)
+            }
             return
         }
         if job.refusal == nil { found(damaged: ref, of: job.request.shard, in: job.segment, &events) }

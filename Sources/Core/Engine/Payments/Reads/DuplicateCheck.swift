@@ -102,12 +102,19 @@ final class DuplicateCheck: NodePart {
     private func beginRead(_ check: PendingCheck) {
         // Without its connection, nobody would get the reply.
         guard links.connections[check.request.reply.connection] != nil else { return finish(check) }
-        localReads += 1
-        replicas.readRecords(check.ordinals, of: check.shard.shard) { [unowned self] originals, failure in
-            localReads -= 1
-            if let failure { return unreadable(Read(check: check), "\(failure)") }
-            found(originals, by: Read(check: check))
+        let isShared = replicas.readRecords(check.ordinals, of: check.shard.shard) {
+            [unowned self] originals, failure in
+            if check.countsAsRead { localReads -= 1 }
+            guard let failure else { return found(originals, by: Read(check: check)) }
+            if check.countsAsRead { return unreadable(Read(check: check), "\(failure)") }
+            // A request to a peer is not shared, so the check must wait until it may have a read of its own.
+            check.hasFailedRead = true
+            replyOrWait(check)
         }
+        // Checks that share a read count once. Neighbours in the queue mostly want the same entry. If each counted, a
+        // busy node would read fewer entries than it writes, and the queue would never drain.
+        check.countsAsRead = !isShared || check.hasFailedRead
+        if check.countsAsRead { localReads += 1 }
     }
 
     /// The log or a peer has read the next originals of a check.

@@ -32,6 +32,10 @@ final class PendingCheck {
     var open: ArraySlice<(position: Int, record: Instruction)> = []
     /// The ordinals of their originals.
     private(set) var ordinals: ArraySlice<Ordinal> = []
+    /// Whether the present read of the log counts towards `Limits.originalReads`.
+    var countsAsRead = false
+    /// Whether a read has failed that this request shared with another one.
+    var hasFailedRead = false
     /// Number of repeated payments in a submit.
     private(set) var repeats = 0
     /// The entry that has the submitted records.

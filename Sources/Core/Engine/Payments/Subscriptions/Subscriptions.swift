@@ -34,7 +34,7 @@ final class Subscriptions: NodePart {
     /// The entries that the log has read, until all their records are scanned.
     var past: PastEntries?
     /// Old records that the next step may scan beyond the usual ones, and those of the last step: twice as many as the
-    /// node has applied in between. So a feed gains on any load.
+    /// node has applied in between. So a feed gains on the load.
     var extraRecords = 0
     var lastExtraRecords = 0
     private var appliedRecords: UInt64 = 0
