@@ -68,7 +68,7 @@ public enum Limits {
     public static let feedBusyRecords = 512
     public static let feedShortGap: UInt64 = 262_144
     /// An overloaded node applies several full entries during one read for its subscribers. With a lower limit, they
-    /// fall further behind, until their authorisation requests time out.
+    /// fall further behind, and so banks get their authorisation requests later.
     public static let feedExtraRecords = 8 * maximumRecords
 
     // Cluster

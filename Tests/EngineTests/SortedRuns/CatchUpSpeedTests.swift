@@ -61,15 +61,17 @@ struct CatchUpSpeedTests {
         #expect((40...60).contains((bytes * 1_000 / 80) >> 20), "\(bytes) bytes in 80 ms")
     }
 
-    @Test("a subscriber that is far behind gains on a load that is larger than a busy node's own share for it")
-    func subscriber() throws {
+    @Test(
+        "a subscriber that is far behind gains on a load that is larger than a busy node's own share for it",
+        arguments: [2 * Limits.feedBusyRecords, Limits.maximumRecords / 2, 2 * Limits.maximumRecords])
+    func subscriber(recordsPerTick: Int) throws {
         let scenario = try Scenario(nodes: 1, shards: 1) { $0.logOptions.segmentBytes = 16 << 20 }
         let (cluster, load) = (scenario.cluster, Load(scenario))
         cluster.connect(scenario.client, to: cluster.machines[0].node)
         // For more than a second, so that the node counts as busy.
         while load.count < Limits.feedShortGap + 30_000 { load.tick(1_200) }
         let listener = Listener(scenario, [.participant(scenario.participants[2])], from: .zero)
-        let (ticks, records) = (UInt64(20), UInt64(2 * Limits.feedBusyRecords))
+        let (ticks, records) = (UInt64(20), UInt64(recordsPerTick))
         for _ in 0..<ticks { load.tick(records) }
         let sequences = listener.lines.map(\.payment.id.sequence)
         #expect(sequences.elementsEqual((0..<UInt64(sequences.count)).map { 10_000 + $0 * 100 }))

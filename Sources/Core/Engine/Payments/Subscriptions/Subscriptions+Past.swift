@@ -196,6 +196,8 @@ extension Subscriptions {
             if feeds.isEmpty { _ = shard.feeds.endRead() } else { self.past = past }
             return
         }
+        // The last step of a read often finds few records. The next read gets the extra records that it has not used.
+        extraRecords = min(room, lastExtraRecords)
         for feed in feeds {
             if isUpToDate { feed.state = .live } else { fallBehind(feed) }
             if feed.hasNotifications { send(feed, next: past.next) } else { feed.skip(to: past.next) }
