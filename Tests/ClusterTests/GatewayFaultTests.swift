@@ -2,6 +2,22 @@ import Foundation
 import Testing
 
 extension RealProcesses {
+    @Test(arguments: [0, 1])
+    func faultsOfMissingProcessesAdviseNoRestart(gateways: Int) throws {
+        let cluster = try LocalCluster.up(nodes: 1, shards: 1, gateways: gateways)
+        defer { cluster.end() }
+        let reasons = [
+            ["kill", "gateway:99"]: "has \(gateways) gateway", ["pause", "gateway:2"]: "has \(gateways) gateway",
+            ["kill", "banks"]: "no simulated banks", ["kill", "bank:17"]: "no simulated banks",
+        ]
+        for (words, reason) in reasons {
+            let refused = try cluster.run("fault", words[0], words[1])
+            let message = refused.error.split(whereSeparator: \.isWhitespace).joined(separator: " ")
+            #expect(refused.failure == .noSuchTarget, "\(refused)")
+            #expect(message.contains(reason) && !message.contains("restart"), "\(refused)")
+        }
+    }
+
     @Test func gatewaysLoseDelayAndRepeatByCount() throws {
         let cluster = try LocalCluster.up(gateways: 2)
         defer { cluster.end() }

@@ -6,7 +6,7 @@ import Testing
 @Suite(.serialized)
 struct TimedProcesses {
     /// Lets the disk finish the writes of the build, and the deletions of the previous test. Otherwise the kernel does
-    /// that during this test. It can stall all nodes for half a second, and then leaders hand their shards over.
+    /// that during this test. It can delay the syncs of all nodes by 300 ms, which the test would measure.
     init() { sync() }
 }
 

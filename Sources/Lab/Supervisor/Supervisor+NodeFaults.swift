@@ -76,16 +76,22 @@ extension Supervisor {
                 "no \(fault.text), because the nodes run on other machines. From here, nodes can be killed, and can "
                     + "get faults of links, disks and clocks")
         }
+        let state = try workspace.state()
+        let noBanks = Failure(.noSuchTarget, "no \(fault.text), because this cluster runs no simulated banks")
         if !fault.holds.isEmpty, !fault.holds.contains(where: runs), !now.isElsewhere || nodes.isEmpty {
+            // A restart starts only the processes that the cluster has.
+            if fault.kind == .bank, !state.hasBanks || now.isElsewhere { throw noBanks }
+            let gateways = try workspace.supervisedGateways().map { Child.gateway($0).name }
+            if fault.kind.needsGateways, !fault.holds.contains(where: gateways.contains) {
+                throw Failure(
+                    .noSuchTarget, "no \(fault.text), because this cluster has \(gateways.count.counted("gateway"))")
+            }
             let target = fault.kind.needsGateways ? "gateways" : nodes.isEmpty ? "banks" : nodes.target
             throw Failure(
                 .noSuchTarget,
                 "no \(fault.text), because nothing runs there: 'suanpan cluster restart \(target)' changes this")
         }
-        if !fault.banks.isEmpty, !runs(Child.banks().name) {
-            throw Failure(.noSuchTarget, "no \(fault.text), because this cluster runs no simulated banks")
-        }
-        let state = try workspace.state()
+        if !fault.banks.isEmpty, !runs(Child.banks().name) { throw noBanks }
         if fault.kind.isInsideGateway {
             guard now.children.contains(where: { $0.child.gateway != nil }) else {
                 throw Failure(.noSuchTarget, "this cluster runs no gateway: 'suanpan cluster up' makes one that does")

@@ -55,7 +55,8 @@ extension Workspace {
     /// The numbers of the gateways that the supervisor runs: none until they have a participant. With a broken file
     /// they start, and say what is wrong.
     package func supervisedGateways() throws(Failure) -> [Int] {
-        (try? gatewayFile())?.participants.isEmpty == true ? [] : try state().gateways.indices.map { $0 + 1 }
+        let numbers = try state().gateways.indices.map { $0 + 1 }
+        return (try? gatewayFile())?.participants.isEmpty == true ? [] : numbers
     }
 
     /// The two banks that the gateways of a new cluster have; `nil` if they lack one.
