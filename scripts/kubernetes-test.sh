@@ -284,6 +284,22 @@ check_export() {
     echo "the archive has each of $(wc -l <"$work/accepted") accepted payments once"
 }
 
+# The commands of docs/operating/kubernetes.md. The agent must also go on with its books after its pod is replaced.
+settle_on_schedule() {
+    quietly helm upgrade suanpan cluster/helm --reuse-values --set settlement.enabled=true "${waiting[@]}"
+    quietly suanpan window schedule 5s
+    pay_and_await_settlement
+    quietly kubectl delete pod suanpan-operator-0
+    await suanpan cluster status
+    pay_and_await_settlement
+    quietly suanpan window schedule off
+}
+pay_and_await_settlement() {
+    local window
+    window=$(suanpan pay --debtor 17 --creditor 2 --amount 52.00 --currency CNY --json | jq -e .window)
+    await says "window $window is settled" suanpan window show "$window"
+}
+
 reinstall() {
     local payment
     payment=$(on_load grep -m 1 '"accepted"' /tmp/journal | jq -r .id)
@@ -359,6 +375,7 @@ report
 say "audit"; audit
 say "the backup"; check_backup
 say "the exporter's archive"; check_export
+say "the settlement agent"; settle_on_schedule
 say "uninstall, and install again"; reinstall
 say "lose all disks"; lose_all_disks
 say "own Secrets, and an expired certificate"; use_own_secrets
