@@ -55,6 +55,70 @@ extension RealProcesses {
         #expect(rows.contains { $0.hasPrefix("17,") && $0.contains(",2000,") }, "\(rows)")
     }
 
+    /// Each command of a group reads the same row, and changes another field of it.
+    @Test func simultaneousChangesAllHold() throws {
+        let cluster = try LocalCluster.up(nodes: 3, shards: 2)
+        defer { cluster.end() }
+        var files = 0
+        func importing(_ text: String, _ options: String...) throws -> [String] {
+            files += 1
+            return ["participants", "import", try cluster.file("\(files).csv", text)] + options
+        }
+        @discardableResult
+        func atOnce(_ commands: [String]...) throws -> [String] {
+            try commands.map { try cluster.start($0) }.map { child in
+                let outcome = try child.wait()
+                try #require(outcome.code == 0, "\(outcome)")
+                return outcome.out
+            }
+        }
+        func row(_ start: String, in subject: String) throws -> String {
+            let rows = try cluster.mustRun(["participants", "list", subject, "--csv"]).out.split(separator: "\n")
+            return String(try #require(rows.first { $0.hasPrefix(start) }))
+        }
+        let permission = "instructing,debtors,kinds,maximumAmountMinorUnits,dailyCapMinorUnits,status\n"
+        let merchant = "merchant,acquirer,account,category,name,city,status,country,latinName\n"
+        for bank in 17...21 {
+            let set = ["participants", "set", "\(bank)"]
+            let reports = try atOnce(
+                importing("id,kind,status,currency,netDebitCapMinorUnits\n\(bank),bank,,CNY,77\n"),
+                set + ["--status", "suspended"], set + ["--response-timeout", "7s", "--name", "Renamed"],
+                set + ["--repair-url", "https://bank.example"])
+            #expect(reports[0].contains("→ CNY 0.77\n1 row: 0 new, 1 changed, 0 unchanged"), "\(reports[0])")
+            let participant = try row("\(bank),", in: "--participants")
+            #expect(participant.hasPrefix("\(bank),bank,suspended,CNY,77,7000,Renamed,"), "\(participant)")
+            #expect(participant.hasSuffix(",https://bank.example"), "\(participant)")
+
+            // The permission and the merchant are new, so each import would add them with its own defaults.
+            try atOnce(
+                importing(permission + "2,\(bank),payments,100,,blocked\n"),
+                importing(permission + "2,\(bank),payments,100,55,\n"))
+            #expect(try row("2,\(bank),", in: "--permissions") == "2,\(bank),payments,100,0,55,1000,blocked")
+            let shop = merchant + "20000\(bank),2,123,5814,茶馆,杭州,"
+            try atOnce(
+                importing(shop + "closed,,\n", "--as", "2"), importing(shop + ",JP,\n", "--as", "2"),
+                importing(shop + ",,Tea\n"))
+            #expect(try row("20000\(bank),", in: "--merchants").hasSuffix(",closed,JP,Tea,"))
+
+            try atOnce(["window", "calendar", "hold"], ["window", "calendar", "open-next"])
+            for command in ["hold", "open-next"] {
+                #expect(try cluster.mustRun(["window", "calendar", command]).out.contains("the same as before"))
+            }
+            try cluster.mustRun(["window", "calendar", "hold", "--cancel"])
+        }
+        #expect(try cluster.submit(Payment(debtor: 17, sequence: 1, amount: 1)).json["isoReason"] as? String == "AG10")
+
+        // Three names get three ids, and the same name gets one.
+        func adding(_ name: String) -> [String] {
+            ["gateway", "add", name, "--sponsor", "22", "--net-debit-cap", "1.00"]
+        }
+        try atOnce(adding("Rural A"), adding("Rural B"), adding("Rural C"), adding("Rural A"))
+        let listed = try cluster.mustRun(["participants", "list", "--csv"]).out.split(separator: "\n")
+        let names = listed.compactMap { $0.firstMatch(of: /Rural ./).map { String($0.output) } }
+        #expect(names.sorted() == ["Rural A", "Rural B", "Rural C"])
+        try cluster.expectValidAudit()
+    }
+
     @Test func participantsHaveNames() throws {
         let cluster = try LocalCluster.up(nodes: 1, shards: 2, "--replicas", "1")
         defer { cluster.end() }

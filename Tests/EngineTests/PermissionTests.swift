@@ -73,6 +73,13 @@ struct PermissionTests {
         try expect("D...M.....", DirectoryChangeRequest(changes: [own]))
         try expect(".......O..", DirectoryChangeRequest(changes: [own, .participant(bank(20))]))
         try expect(".......O..", DirectoryChangeRequest(changes: [.merchant(merchant(1_000_001))]))
+        func adding(_ items: DirectoryChange...) -> ConditionalChangeRequest {
+            ConditionalChangeRequest(changes: items.map { ConditionalChange(from: nil, to: $0) })
+        }
+        try expect("D...M.....", adding(own))
+        try expect(".......O..", adding(own, .participant(bank(20))))
+        try expect(".......O..", adding(.participant(bank(20))))
+        try expect(".......OR.", DirectoryListRequest(.calendar))
         try expect("DCIXMASORN", DirectoryListRequest(.wallets))
         try expect(".......OR.", DirectoryListRequest(.participants))
         try expect(".......OR.", DirectoryListRequest(.permissions))

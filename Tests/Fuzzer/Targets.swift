@@ -132,7 +132,7 @@ private func iso8583(_ bytes: [UInt8]) throws {
 private let messages: [any ClientMessage.Type] = [
     Hello.self, Refusal.self, Subscribe.self, Query.self, QueryReply.self, FetchRequest.self, FetchReply.self,
     PositionRequest.self, PositionReply.self, WindowRequest.self, WindowReply.self, ReportRequest.self,
-    ReportReply.self,
+    ReportReply.self, ConditionalChangeRequest.self,
     DirectoryChangeRequest.self, DirectoryChangeReply.self, DirectoryListRequest.self, DirectoryListReply.self,
     ClusterRequest.self, ClusterReply.self, NodeRequest.self, NodeReply.self, OperateRequest.self, OperateReply.self,
     RecoveryRequest.self, RecoveryReply.self, BootstrapRequest.self, BootstrapReply.self, MapEditRequest.self,

@@ -54,9 +54,8 @@ struct DirectoryFileTests {
         let present = [DirectoryChange.participant(suspended), .participant(other)]
         let text = "id,kind,status,currency,netDebitCapMinorUnits\n1,bank,,CNY,5\n2,bank,active,CNY,6\n3,bank,,CNY,0\n"
         var file = try DirectoryFile(text: text, file: "p.csv")
-        file.keepUnnamedValues(of: present)
         #expect(
-            file.differences(from: present) == [
+            file.differences(file.edits(of: present)) == [
                 "participant 1: stays in default", "participant 2: status suspended → active",
                 "participant 2: netDebitCap CNY 0.05 → CNY 0.06", "participant 3: new",
                 "3 rows: 1 new, 1 changed, 1 unchanged",
@@ -67,8 +66,7 @@ struct DirectoryFileTests {
                 reservedCap: 1, status: .blocked))
         file = try DirectoryFile(
             text: "instructing,debtors,kinds,maximumAmountMinorUnits\n2,every bank,payments,9\n", file: "m")
-        file.keepUnnamedValues(of: [strict])
-        #expect(file.changes == [strict])
+        #expect(file.edits(of: [strict]) == [ConditionalChange(from: strict, to: strict)])
     }
 
     @Test func permissions() throws {

@@ -57,19 +57,19 @@ struct ProfileTests {
     }
 
     @Test func anImportShowsWhatItChangesAndKeepsTheRest() throws {
+        var file = try DirectoryFile(text: Self.text, file: "p.csv")
         #expect(
-            try DirectoryFile(text: Self.text, file: "p.csv").differences(from: Array(records.prefix(1))) == [
+            file.differences(file.edits(of: Array(records.prefix(1)))) == [
                 "participant 1: name (none) → \(Self.chinese)", "participant 1: bic (none) → ICBKCNBJ",
                 "participant 1: clearingSystem (none) → CNAPS", "participant 1: memberId (none) → 102100099996",
                 #"participant 2: new, name Smith, "Jones" & Co, clearingSystem USABA, memberId 021000021"#,
                 "2 rows: 1 new, 1 changed, 0 unchanged",
             ])
-        var file = try DirectoryFile(
+        file = try DirectoryFile(
             text: Self.header + "1,bank,CNY,0.00,Short,,,\n2,bank,USD,0.00,,,,\n", file: "p.csv")
-        file.keepUnnamedValues(of: records)
         var renamed = profiles[0]
         renamed.name = "Short"
-        #expect(file.changes == [records[0], .profile(renamed), records[2]])
+        #expect(file.edits(of: records).map(\.new) == [records[0], .profile(renamed), records[2]])
     }
 
     @Test(arguments: [

@@ -45,6 +45,28 @@ struct ClientMessageTests {
         }
     }
 
+    @Test("a block, a default and a stand-in take no condition")
+    func plainWrites() {
+        let id = ParticipantID(1)
+        for change in [DirectoryChange.block(.blank), .defaulted(id, true), .standIn(id, true)] {
+            let request = ConditionalChangeRequest(changes: [ConditionalChange(from: nil, to: change)])
+            #expect(throws: WireError.self) { try Self.again(request) }
+        }
+    }
+
+    @Test("the conflicts of the longest profiles fit into one frame")
+    func longestConflicts() {
+        let profile = ParticipantProfile(
+            participant: ParticipantID(1), name: String(repeating: "𠀀", count: Limits.profileName), bic: "ICBKCNBJXXX",
+            clearingSystem: "CNAPS", memberID: String(repeating: "1", count: 35), codePrefix: "33",
+            repairURL: String(repeating: "a", count: Limits.repairURL))
+        let failures = (0..<ConditionalChangeRequest.maximumChanges).map {
+            DirectoryChangeReply.Failure(change: $0, error: .conflict, present: .profile(profile))
+        }
+        let bytes = Self.body(DirectoryChangeReply(version: .zero, failures: failures)).count
+        #expect(FrameHeader.size + bytes <= Limits.maximumFrameBytes)
+    }
+
     @Test("the hello of another version is read far enough to refuse it")
     func olderHello() throws {
         var bytes = Array(Self.body(Samples.hello).dropLast(8))

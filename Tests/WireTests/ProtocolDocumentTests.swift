@@ -97,6 +97,19 @@ struct ProtocolDocumentTests {
         #expect(try example("deposit") == frame { Submit.encode(request: 10, shard: ShardID(3), deposit, into: &$0) })
     }
 
+    @Test("the example of a conditional change, and of its conflict, is what the code writes")
+    func conditionalChange() throws {
+        let held = DirectoryChange.calendar(CalendarOverrides(heldFrom: BusinessDay(20_780)))
+        let request = ConditionalChangeRequest(changes: [ConditionalChange(from: .calendar(.blank), to: held)])
+        #expect(try example("conditionalChange") == frame { request.encode(request: 15, into: &$0) })
+        let opened = DirectoryChange.calendar(CalendarOverrides(openedThrough: BusinessDay(20_781)))
+        let reply = DirectoryChangeReply(
+            version: DirectoryVersion(9), failures: [.init(change: 0, error: .conflict, present: opened)])
+        #expect(try example("conflict") == frame { reply.encode(request: 15, into: &$0) })
+        #expect(try ConditionalChangeRequest.decode(Array(example("conditionalChange").dropFirst(16))) == request)
+        #expect(try DirectoryChangeReply.decode(Array(example("conflict").dropFirst(16))) == reply)
+    }
+
     @Test("the slots of the routing example are the router's")
     func slots() throws {
         let rows = try table("| debtor | slot |")

@@ -144,6 +144,12 @@ extension SuanpanClient {
         try await list(.participants).compactMap { if case .participant(let one) = $0 { one } else { nil } }
     }
 
+    /// The participant with this id; `nil` if the directory has none.
+    package func participant(_ id: ParticipantID) async throws(ClientError) -> Participant? {
+        guard case .participant(let one) = try await item(.participants, from: UInt64(id.rawValue)) else { return nil }
+        return one.id == id ? one : nil
+    }
+
     /// All profiles, in ascending order of their participants.
     package func profiles() async throws(ClientError) -> [ParticipantProfile] {
         try await list(.profiles).compactMap { if case .profile(let one) = $0 { one } else { nil } }
@@ -170,7 +176,7 @@ extension SuanpanClient {
         return profile.repairURL
     }
 
-    /// Adds or changes a merchant as its acquirer. Returns why the directory has refused it; `nil` = it is done.
+    /// Adds or replaces a merchant as its acquirer. Returns why the directory has refused it; `nil` = it is done.
     package func change(own merchant: Merchant) async throws(ClientError) -> DirectoryError? {
         try await send(DirectoryChangeRequest(changes: [.ownMerchant(merchant)])).failures.first?.error
     }

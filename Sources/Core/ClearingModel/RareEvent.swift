@@ -120,6 +120,9 @@ public enum RareEvent: Int, CaseIterable, Sendable {
     case approvedWhileBlocked
     /// A participant responded to a payment to which it is not a party.
     case thirdPartyResponse
+    // Directory
+    /// The leader turned a conditional change down, because its item had changed since it was read.
+    case directoryConflict
     // Blocks
     /// A payment was rejected because an authority has blocked one of its accounts.
     case paymentBlocked

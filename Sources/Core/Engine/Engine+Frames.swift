@@ -192,18 +192,12 @@ extension Engine {
         _ header: FrameHeader, _ body: UnsafeRawBufferPointer, _ reply: ReplyAddress, _ connection: Connection
     ) throws(WireError) {
         func serve<R: Request>(_: R.Type, _ respond: (R) throws(WireError) -> Void) throws(WireError) {
-            if R.hasLargeReply {
-                if connection.largeReplies.iteration != context.iteration {
-                    connection.largeReplies = (context.iteration, 0)
-                }
-                guard connection.largeReplies.bytes < Limits.largeReplyBytes else {
-                    return replicas.refuse(reply, shard: .directory, .overloaded)
-                }
+            func decodeAndRespond() throws(WireError) {
+                let request = try R.decode(body, version: header.version)
+                if authorise(request, of: connection.authority, reply) { try respond(request) }
             }
-            let request = try R.decode(body, version: header.version)
-            let outputBefore = connection.output.byteCount
-            if authorise(request, of: connection.authority, reply) { try respond(request) }
-            if R.hasLargeReply { connection.largeReplies.bytes += connection.output.byteCount - outputBefore }
+            guard R.hasLargeReply else { return try decodeAndRespond() }
+            try links.limitLargeReply(to: reply, on: connection, decodeAndRespond)
         }
         let bytes = header.length
         let slots = context.configuration.topology.slots
@@ -218,8 +212,19 @@ extension Engine {
         case .cluster: try serve(ClusterRequest.self) { _ in describeCluster(to: reply) }
         case .directoryChange:
             try serve(DirectoryChangeRequest.self) { payments.changeDirectory($0, reply, connection) }
-        case .directoryList: try serve(DirectoryListRequest.self) { payments.listDirectory($0, reply) }
-        case .window: try serve(WindowRequest.self) { payments.respond($0, reply, connection) }
+        case .conditionalChange:
+            try serve(ConditionalChangeRequest.self) {
+                payments.changeDirectory($0.command, if: $0.changes, reply, connection)
+            }
+        case .directoryList:
+            try serve(DirectoryListRequest.self) { payments.listDirectory($0, bytes: bytes, reply, connection) }
+        case .window:
+            let request = try WindowRequest.decode(body, version: header.version)
+            // The directory also says who is a settlement agent, so the sender is checked after ReadIndex.
+            payments.readDirectory(bytes: bytes, reply, connection) { [unowned self] ledger in
+                guard authorise(request, of: connection.authority, reply) else { return }
+                payments.respond(request, from: ledger, reply, connection.authority)
+            }
         case .report: try serve(ReportRequest.self) { payments.respond($0, reply, connection) }
         case .operate: try serve(OperateRequest.self) { placement.operate($0, reply, connection) }
         case .census: try serve(CensusRequest.self) { describeNodes($0, reply) }
@@ -273,13 +278,8 @@ extension Engine {
         case .operators: return sender.operatorName != nil || deny(allowing: "an operator")
         case .backups: return sender.backupName != nil || deny(allowing: "a backup")
         case .operatorsAndSettlementAgents:
-            if sender.operatorName != nil { return true }
-            // Another replica may not know a new agent yet, or may still know one that is suspended.
-            guard let directory = replicas.directory, directory.group.isReady else {
-                replicas.refuse(reply, shard: .directory, .notLeader)
-                return false
-            }
-            return sender.isSettlementAgent { directory.ledger.participant($0)?.record }
+            return sender.operatorName != nil
+                || sender.isSettlementAgent { replicas.directory?.ledger.participant($0)?.record }
                 || deny(allowing: "an operator or a settlement agent")
         case .participant(let id): return sender.mayInstruct(id) || deny(allowing: "participant \(id)")
         case .overseers: return sender.isOverseer || deny(allowing: "an operator or a regulator")

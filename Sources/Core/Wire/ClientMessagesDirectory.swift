@@ -69,6 +69,8 @@ public enum DirectoryError: UInt8, Error, Sendable, CaseIterable {
     case acquirerSuspended = 23
     /// See `Limits.merchantChanges`. The request was not logged.
     case tooManyChanges = 24
+    /// The item of a `ConditionalChange` is no longer what was read. The request was not logged.
+    case conflict = 25
 
     /// What is wrong and what to do, as a text for people.
     public var message: String {
@@ -113,6 +115,7 @@ public enum DirectoryError: UInt8, Error, Sendable, CaseIterable {
             "only the operator suspends a merchant, or changes a suspended one; an acquirer gives the status 'closed'"
         case .acquirerSuspended: "the acquirer is suspended, or not active yet; ask the operator"
         case .tooManyChanges: "an acquirer changes at most \(Limits.merchantChanges) merchants a second; send it again"
+        case .conflict: "somebody else changes it at the same time; try again when that has ended"
         }
     }
 }
@@ -160,7 +163,8 @@ public struct DirectoryChangeRequest: Request, Hashable {
     }
 }
 
-/// The result of a `DirectoryChangeRequest`. The directory replies after the request is committed.
+/// The result of a `DirectoryChangeRequest` or a `ConditionalChangeRequest`. The directory accepts a request only after
+/// it is committed.
 public struct DirectoryChangeReply: ClientMessage, Hashable {
     public static let frameType = FrameType.directoryChangeReply
 
@@ -168,15 +172,20 @@ public struct DirectoryChangeReply: ClientMessage, Hashable {
         /// Position of the change in the request, counted from 0.
         public var change: Int
         public var error: DirectoryError
-        public init(change: Int, error: DirectoryError) {
+        /// Only of a `conflict`: the item that the leader has; `nil` = it has none.
+        public var present: DirectoryChange?
+
+        public init(change: Int, error: DirectoryError, present: DirectoryChange? = nil) {
             self.change = change
             self.error = error
+            self.present = present
         }
 
         public static let blank = Failure(change: 0, error: .invalidID)
         public mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
             try coder.count(&change, "failed change", atMost: DirectoryChangeRequest.maximumChanges - 1)
             try coder.field(&error, "directory error")
+            if error == .conflict { try coder.optionalItem(&present) }
         }
     }
 
@@ -197,7 +206,7 @@ public struct DirectoryChangeReply: ClientMessage, Hashable {
     }
 }
 
-/// Requests one page of the directory.
+/// Requests one page of the directory. Each page is linearizable, but the directory may change between two pages.
 public struct DirectoryListRequest: Request, Hashable {
     public typealias Reply = DirectoryListReply
     public static let hasLargeReply = true
@@ -214,11 +223,13 @@ public struct DirectoryListRequest: Request, Hashable {
         case blocks = 5
         /// The profiles that have a code prefix. They all come in one page, in order of prefix.
         case wallets = 6
+        /// One item: the calendar's overrides.
+        case calendar = 7
     }
 
     public var subject: Subject
-    /// The value of `next` from the page before; 0 = the first page. For merchants and profiles it is the id of the
-    /// last one, so it can also be any other id.
+    /// The value of `next` from the page before; 0 = the first page. For participants, merchants and profiles it is
+    /// the id of the last one, so it can also be any other id.
     public var cursor: UInt64
     public var maximumItems: Int
 

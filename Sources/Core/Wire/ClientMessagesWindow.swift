@@ -49,7 +49,8 @@ extension WindowOperation: WireValue {
     }
 }
 
-/// Queries the state of the windows at the directory's leader, and applies `operation` if it is not `nil`.
+/// Queries the state of the windows at the directory's leader, and applies `operation` if it is not `nil`. Every reply
+/// is linearizable, also one that turns the operation down.
 public struct WindowRequest: Request, Hashable {
     public typealias Reply = WindowReply
     public static let frameType = FrameType.window

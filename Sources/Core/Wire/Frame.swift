@@ -48,6 +48,8 @@ public enum FrameType: UInt8, Sendable, CaseIterable {
     case restoreReply = 52
     /// The node tells its clients that another node has fallen silent. The body is the id of that node.
     case suspicion = 53
+    /// Its reply is a `directoryChangeReply`.
+    case conditionalChange = 54
     // Between nodes
     case raft = 64
     case creditBatch = 65

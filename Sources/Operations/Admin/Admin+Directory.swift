@@ -1,28 +1,27 @@
 import Glibc
 import SuanpanClearingModel
 import SuanpanClient
+import SuanpanClientCore
 import SuanpanCommandSupport
 import SuanpanConfiguration
 import SuanpanWire
 import SuanpanWorkspace
 
 extension Admin {
-    /// Sends changes to the directory, as an operator. Throws an error that names the first refused change.
+    /// Sends plain writes to the directory, as an operator. Throws an error that names the first refused change.
+    ///
+    /// Whoever writes back what it has read must use `SuanpanClient.carryOut` instead.
     @discardableResult
     package func change(_ changes: [DirectoryChange]) async throws -> DirectoryVersion {
-        let client = try asOperator(timeout: .seconds(20))
+        let client = try asEditor()
         defer { client.close() }
         let (reply, applied) = try await client.change(changes)
         guard let failure = reply.failures.first else { return reply.version }
-        let effect =
-            applied == 0
-            ? "Nothing has changed"
-            : "The changes before \(DirectoryFile.key(changes[applied])) are applied, and none from there on: "
-                + "correct the file, and import it again"
-        throw Failure(
-            .refused,
-            "the directory refused \(DirectoryFile.key(changes[failure.change])): \(failure.error.message). \(effect)")
+        throw Failure.directoryRefused(failure, of: changes, applied: applied)
     }
+
+    /// An operator's client with enough patience for changes of the directory.
+    package func asEditor() throws -> SuanpanClient { try asOperator(timeout: .seconds(20)) }
 
     /// Lets the gateways act for these participants, and issues their files. Returns when all gateways on this machine
     /// do so.
@@ -49,7 +48,49 @@ extension Admin {
     }
 }
 
+extension Failure {
+    /// - Parameter applied: how many of the changes earlier requests have applied.
+    package static func directoryRefused(
+        _ failure: DirectoryChangeReply.Failure, of changes: [DirectoryChange], applied: Int
+    ) -> Failure {
+        let advice = failure.error == .conflict ? "" : ": correct the file, and import it again"
+        let effect =
+            applied == 0
+            ? "Nothing has changed"
+            : "The changes before \(DirectoryFile.key(changes[applied])) are applied, and none from there on\(advice)"
+        return Failure(
+            .refused,
+            "the directory refused \(DirectoryFile.key(changes[failure.change])): \(failure.error.message). \(effect)")
+    }
+}
+
 extension SuanpanClient {
+    /// Sends the requests of an edit until all its changes are applied. After an error, `edit` says how far it came.
+    ///
+    /// - Parameters:
+    ///   - progress: gets the number of applied changes before each request.
+    ///   - remake: see `DirectoryEdit.heard`.
+    /// - Returns: a version of the directory that has the changes, and everything that was read before.
+    @discardableResult
+    package func carryOut(
+        _ edit: inout DirectoryEdit, progress: (Int) -> Void = { _ in },
+        remake: (_ position: Int, _ present: DirectoryChange?) throws -> DirectoryChange
+    ) async throws -> DirectoryVersion {
+        var version: DirectoryVersion?
+        while let request = edit.request {
+            progress(edit.applied)
+            let reply = try await send(request)
+            if reply.failures.first?.error == .tooManyChanges {
+                try await Task.sleep(for: .milliseconds(250))
+            } else if let failure = try edit.heard(reply, remake: remake) {
+                throw Failure.directoryRefused(failure, of: edit.effects.map(\.new), applied: edit.applied)
+            }
+            version = reply.version
+        }
+        if let version { return version }
+        return try await send(DirectoryListRequest(.profiles, maximumItems: 1)).version
+    }
+
     package func permissions() async throws -> [Permission] {
         try await list(.permissions).compactMap { if case .permission(let one) = $0 { one } else { nil } }
     }

@@ -1,8 +1,8 @@
 import ArgumentParser
-import Glibc
 import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClient
+import SuanpanClientCore
 import SuanpanCommandSupport
 import SuanpanSupervisor
 import SuanpanText
@@ -87,7 +87,7 @@ struct GatewayAdd: AsyncParsableCommand {
     }
 
     private func tellLedger(_ id: ParticipantID, hasStandIn: Bool) async throws {
-        try await change([.standIn(id, hasStandIn)])
+        try await awaitShards(workspace.admin.change([.standIn(id, hasStandIn)]))
         guard hasStandIn else { return }
         let client = try workspace.admin.asOperator()
         defer { client.close() }
@@ -97,21 +97,17 @@ struct GatewayAdd: AsyncParsableCommand {
         for one in raised { Terminal.note("participant \(one.instructing) keeps its floor limit, under its daily cap") }
     }
 
-    private func change(_ changes: [DirectoryChange]) async throws {
-        guard let behind = try await workspace.admin.shards(behind: workspace.admin.change(changes)) else { return }
+    private func awaitShards(_ version: DirectoryVersion) async throws {
+        guard let behind = try await workspace.admin.shards(behind: version) else { return }
         Terminal.note("not yet known in \(behind): see 'suanpan cluster status'")
     }
 
     private func chosen() async throws -> ParticipantID {
-        let client = try workspace.admin.asOperator()
+        let client = try workspace.admin.asEditor()
         defer { client.close() }
         let id = try await (sponsor ?? participant).id(
             in: workspace, flag: sponsor == nil ? "participant" : "--sponsor")
-        // Two commands must not choose the same free id.
-        let lock = try await onThread { [workspace] in try workspace.lock(workspace.certificates.lockFile) }
-        defer { close(lock) }
-        let all = try await querying { try await client.allParticipants() }
-        guard let known = all.first(where: { $0.id == id }) else {
+        guard let known = try await querying({ try await client.participant(id) }) else {
             throw Failure.unknownParticipant(id)
         }
         guard let netDebitCap else { return id }
@@ -120,17 +116,34 @@ struct GatewayAdd: AsyncParsableCommand {
         }
         let cap = try netDebitCap.minorUnits(
             in: known.currency, flag: "--net-debit-cap", range: 0...Limits.maximumNetDebitCap)
-        return try await indirect(behind: known, cap: cap, among: all, profiles: client.profiles())
+        var tries = 0
+        while true {
+            let (indirect, request) = try await indirect(behind: known, cap: cap, client)
+            let reply = try await client.send(request)
+            guard let failure = reply.failures.first else {
+                try await awaitShards(reply.version)
+                return indirect
+            }
+            // After a conflict the id may be taken, so the choice begins anew.
+            tries += 1
+            guard failure.error == .conflict, tries < DirectoryEdit.mostTries else {
+                throw Failure.directoryRefused(failure, of: request.command.changes, applied: 0)
+            }
+        }
     }
 
-    /// Finds the sponsor's participant of this name, or adds it. It has this cap afterwards.
+    /// Finds the sponsor's participant of this name, or a free id for it. The request gives it this cap.
     private func indirect(
-        behind sponsor: Participant, cap: UInt64, among all: [Participant], profiles: [ParticipantProfile]
-    ) async throws -> ParticipantID {
+        behind sponsor: Participant, cap: UInt64, _ client: SuanpanClient
+    ) async throws -> (ParticipantID, ConditionalChangeRequest) {
         let name = participant.text
         guard UInt64(name) == nil else {
             throw Failure.usage("with --sponsor, give a name: the command chooses the id")
         }
+        // The participants are read first. Otherwise a command that adds the same name between the two reads would only
+        // seem to have taken an id, and the name would get a second one.
+        let all = try await querying { try await client.allParticipants() }
+        let profiles = try await querying { try await client.profiles() }
         let same = profiles.first { $0.name == name && $0.participant.sponsor == sponsor.id }
         let step = Int(ParticipantID.directIDs.upperBound) + 1
         let taken = Set(all.map(\.id))
@@ -141,11 +154,13 @@ struct GatewayAdd: AsyncParsableCommand {
         }
         let profile = same ?? ParticipantProfile(participant: id, name: name)
         if let reason = profile.inputError { throw Failure.usage(reason) }
-        var entry =
-            all.first { $0.id == id }
-            ?? Participant(id: id, kind: .indirect, currency: sponsor.currency, netDebitCap: 0)
+        let known = all.first { $0.id == id }
+        var entry = known ?? Participant(id: id, kind: .indirect, currency: sponsor.currency, netDebitCap: 0)
         entry.netDebitCap = cap
-        try await change([.participant(entry), .profile(profile)])
-        return id
+        let changes = [
+            ConditionalChange(from: known.map { .participant($0) }, to: .participant(entry)),
+            ConditionalChange(from: same.map { .profile($0) }, to: .profile(profile)),
+        ]
+        return (id, ConditionalChangeRequest(changes: changes))
     }
 }

@@ -1,6 +1,7 @@
 import ArgumentParser
 import SuanpanAdmin
 import SuanpanClearingModel
+import SuanpanClientCore
 import SuanpanCommandSupport
 import SuanpanSimulatedBanks
 import SuanpanSupervisor
@@ -27,22 +28,27 @@ struct ParticipantsCommand: ParsableCommand {
 
 /// What a command has changed in the directory.
 struct DirectoryResult: Encodable {
-    /// The directory's version with the changes; `nil` = nothing was sent, or an acquirer has sent them.
+    /// The directory's version with the changes; `nil` = none were to be made.
     var directoryVersion: DirectoryVersion?
     /// Whether every shard uses the changes.
     var isApplied = false
-    /// Of the calendar: whether it differs from before.
+    /// Of the calendar and of an import: whether the directory differs from before.
     var isChanged: Bool?
-    /// Of an import: how the file differs from the directory.
+    /// Of an import: what it has changed, or would change in a dry run.
     var differences: [String]?
 }
 
 extension Workspace {
-    /// Sends changes, and waits until every shard uses them. Once the directory has them, the command has succeeded.
-    func apply(
-        _ changes: [DirectoryChange], isChanged: Bool? = nil, differences: [String]? = nil, _ output: OutputOptions
+    /// Sends plain writes, and waits until every shard uses them.
+    func apply(_ changes: [DirectoryChange], _ output: OutputOptions) async throws {
+        try await report(admin.change(changes), output)
+    }
+
+    /// Waits until every shard uses a version of the directory, and prints the result. The command has succeeded even
+    /// if a shard is behind.
+    func report(
+        _ version: DirectoryVersion, isChanged: Bool? = nil, differences: [String]? = nil, _ output: OutputOptions
     ) async throws {
-        let version = try await admin.change(changes)
         let behind = try await admin.shards(behind: version)
         output.render(
             DirectoryResult(
@@ -54,114 +60,6 @@ extension Workspace {
         Terminal.note(
             "not yet in use in \(behind): a shard fetches the change once it has a leader. "
                 + "See 'suanpan cluster status'")
-    }
-}
-
-struct ParticipantsImport: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "import",
-        abstract: "Add or change participants, permissions or merchants from a CSV file.",
-        discussion: """
-            The first line names the columns; those in brackets are optional.
-            Participants:
-              id, kind, currency, netDebitCap, [status, responseTimeoutMs, name, bic,
-              clearingSystem, memberId, codePrefix, repairUrl]
-            Permissions:
-              instructing, debtors, kinds, maximumAmount, [floorLimit, dailyCap,
-              reservedCap, currency, status]
-            Merchants:
-              merchant, acquirer, account, category, name, city, [status, country,
-              latinName, latinCity]
-
-            The directory keeps only a token of a merchant's account. So a list has accountToken in place of account.
-
-            With --as, an acquirer imports its own merchants, one by one, and needs no operator's key. Participant 17 \
-            gives new ones the numbers 17000001 to 17001000.
-
-            An amount's column ends with its unit: netDebitCapMinorUnits has 5200, and netDebitCapDecimal has 52.00. \
-            See docs/reference/files.md.
-
-            The command checks all rows first, and shows what it changes. If the directory still refuses a row, the \
-            error says where the import stopped. An empty status, daily cap, reserved cap or profile field keeps its \
-            present value, and no import ends a default.
-
-            Examples:
-              suanpan participants list --merchants --csv > merchants.csv
-              suanpan participants import merchants.csv --dry-run
-            """)
-    @OptionGroup var location: WorkspaceOptions
-    @Argument(help: "The CSV file.", completion: .file(extensions: ["csv"])) var file: String
-    @Flag(help: "Only show what would change.") var dryRun = false
-    @Option(
-        name: .customLong("as"), help: "Import merchants with their acquirer's certificate (default: the operator's).")
-    var acquirer: ParticipantOption?
-    @OptionGroup var output: OutputOptions
-
-    func run() async throws {
-        var contents = try DirectoryFile(path: file) { try location.workspace.accountKey() }
-        let workspace = location.workspace
-        if let acquirer { return try await importOwn(&contents, as: acquirer.id(in: workspace, flag: "--as")) }
-        let client = try workspace.admin.asOperator()
-        defer { client.close() }
-        let participants = try await client.allParticipants()
-        let permissions = try await client.permissions()
-        let merchants = try await contents.hasMerchants ? client.merchants() : []
-        let profiles = try await client.profiles()
-        var present: [DirectoryChange] = participants.map { .participant($0) }
-        present += permissions.map { .permission($0) }
-        present += merchants.map { .merchant($0) }
-        present += profiles.map { .profile($0) }
-        contents.keepUnnamedValues(of: present)
-        let errors = contents.errors(
-            existing: participants, permissions: permissions, merchants: Set(merchants.map(\.id)),
-            profiles: profiles, in: try await client.send(ClusterRequest()).map.fixed)
-        guard errors.isEmpty else { throw DirectoryFile.ImportError(file: file, errors: errors) }
-        let differences = show(contents.differences(from: present))
-        if dryRun { return }
-        // Merchants do not reach the shards.
-        guard contents.hasMerchants else {
-            return try await workspace.apply(contents.changes, differences: differences, output)
-        }
-        let version = try await workspace.admin.change(contents.changes)
-        output.render(
-            DirectoryResult(directoryVersion: version, isApplied: true, differences: differences),
-            text: "imported \(contents.changes.count.counted("merchant"))")
-    }
-
-    private func show(_ differences: [String]) -> [String] {
-        if dryRun || !output.json {
-            output.render(DirectoryResult(differences: differences), text: differences.joined(separator: "\n"))
-        }
-        if dryRun { Terminal.note("nothing was imported, because of --dry-run") }
-        return differences
-    }
-
-    private func importOwn(_ contents: inout DirectoryFile, as acquirer: ParticipantID) async throws {
-        for (change, line) in zip(contents.changes, contents.lines) {
-            if case .merchant(let merchant) = change, merchant.acquirer == acquirer { continue }
-            throw Failure.usage("--as: line \(line) of \(file) is no merchant of acquirer \(acquirer): remove it")
-        }
-        let client = try location.workspace.admin.asParticipant(acquirer)
-        defer { client.close() }
-        let present = try await client.list(.merchants)
-        contents.keepUnnamedValues(of: present)
-        let differences = show(contents.differences(from: present))
-        if dryRun { return }
-        let unchanged = Set(present)
-        for case .merchant(let merchant) in contents.changes where !unchanged.contains(.merchant(merchant)) {
-            while let error = try await client.change(own: merchant) {
-                guard error == .tooManyChanges else {
-                    throw Failure(
-                        .refused,
-                        "the directory refused merchant \(merchant.id): \(error.message). Only the rows before it "
-                            + "are imported")
-                }
-                try await Task.sleep(for: .milliseconds(250))
-            }
-        }
-        output.render(
-            DirectoryResult(isApplied: true, differences: differences),
-            text: "imported \(contents.changes.count.counted("merchant"))")
     }
 }
 
@@ -255,6 +153,8 @@ struct ParticipantsSet: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "set", abstract: "Change one participant, without a restart.",
         discussion: """
+            Only the given fields change, even if somebody changes others at the same time.
+
             A BIC or member id stays with its participant for ever: no other participant in the same currency can get \
             it, even after '' has removed it from the profile. So does a code prefix, in all currencies.
 
@@ -296,24 +196,39 @@ struct ParticipantsSet: AsyncParsableCommand {
             throw Failure.usage("nothing to set: give an option such as --name, --status or --net-debit-cap")
         }
         let workspace = location.workspace
-        var changed = try await participant.entry(in: workspace)
-        let id = changed.id
-        let client = try workspace.admin.asOperator()
+        let known = try await participant.entry(in: workspace)
+        let id = known.id
+        try currency?.require(known.currency, of: "participant \(id)")
+        let client = try workspace.admin.asEditor()
         defer { client.close() }
-        try currency?.require(changed.currency, of: "participant \(id)")
-        changed.status = status ?? changed.status
-        // In units of 100 ms.
-        if let responseTimeout { changed.responseTimeout = UInt16((responseTimeout.seconds * 10).rounded()) }
-        if let netDebitCap {
-            changed.netDebitCap = try netDebitCap.minorUnits(
-                in: changed.currency, flag: "--net-debit-cap", range: 0...Limits.maximumNetDebitCap)
+        var read: [DirectoryChange?] = changesParticipant ? [.participant(known)] : []
+        if changesProfile { read.append(try await client.profile(of: id).map { .profile($0) }) }
+        func changed(_ position: Int, _ present: DirectoryChange?) throws -> DirectoryChange {
+            switch present {
+            case .participant(let old): return .participant(try entry(was: old))
+            case .profile(let old): return .profile(try profile(of: id, was: old))
+            // A disaster recovery has lost the participant since it was read.
+            case _ where position == 0 && changesParticipant: throw Failure.unknownParticipant(id)
+            default: return .profile(try profile(of: id, was: nil))
+            }
         }
-        var changes: [DirectoryChange] = changesParticipant ? [.participant(changed)] : []
-        if changesProfile { changes.append(.profile(try await profile(of: id, was: client.profile(of: id)))) }
-        try await workspace.apply(changes, output)
-        if changed.isInDefault {
+        var edit = DirectoryEdit(try read.enumerated().map { ConditionalChange(from: $1, to: try changed($0, $1)) })
+        try await workspace.report(client.carryOut(&edit, remake: changed), output)
+        if known.isInDefault {
             Terminal.note("participant \(id) stays in default until \(id.endDefaultCommand)")
         }
+    }
+
+    private func entry(was old: Participant) throws -> Participant {
+        var entry = old
+        entry.status = status ?? old.status
+        // In units of 100 ms.
+        if let responseTimeout { entry.responseTimeout = UInt16((responseTimeout.seconds * 10).rounded()) }
+        if let netDebitCap {
+            entry.netDebitCap = try netDebitCap.minorUnits(
+                in: old.currency, flag: "--net-debit-cap", range: 0...Limits.maximumNetDebitCap)
+        }
+        return entry
     }
 
     private func profile(of id: ParticipantID, was old: ParticipantProfile?) throws(Failure) -> ParticipantProfile {
@@ -383,7 +298,7 @@ extension ParticipantOption {
         let id = try await id(in: workspace)
         let client = try workspace.admin.asOperator()
         defer { client.close() }
-        if let known = try await client.allParticipants().first(where: { $0.id == id }) { return known }
+        if let known = try await client.participant(id) { return known }
         throw Failure(.unknownParticipant, "there is no participant \(id): 'suanpan participants import FILE' adds one")
     }
 }

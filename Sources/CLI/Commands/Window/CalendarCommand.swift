@@ -25,24 +25,22 @@ struct CalendarCommand: ParsableCommand {
         in workspace: Workspace, _ output: OutputOptions, mayClose: Bool = false,
         _ change: (inout CalendarOverrides, _ usual: ClosedRange<BusinessDay>) -> Void
     ) async throws {
-        let client = try workspace.admin.asOperator()
-        defer { client.close() }
-        let calendar = try await client.cluster().topology.calendar
-        let now = Clocks.wall()
-        var changed = calendar
-        change(&changed.overrides, calendar.usualDays(at: now))
-        let first = calendar.openDays(at: now).lowerBound
-        let next = changed.openDays(at: now).lowerBound
-        guard mayClose || next <= first else {
-            throw Failure(
-                .notAllowed,
-                "that would permanently close \(first.compactText), which is held open: at most "
-                    + "\(Limits.maximumOpenDays) days are open. If it may close, "
-                    + "'suanpan window calendar hold --cancel' first")
+        let (version, isChanged) = try await workspace.admin.changeCalendar { overrides in
+            var calendar = try workspace.topology().calendar
+            calendar.overrides = overrides
+            let now = Clocks.wall()
+            let first = calendar.openDays(at: now).lowerBound
+            change(&overrides, calendar.usualDays(at: now))
+            calendar.overrides = overrides
+            guard mayClose || calendar.openDays(at: now).lowerBound <= first else {
+                throw Failure(
+                    .notAllowed,
+                    "that would permanently close \(first.compactText), which is held open: at most "
+                        + "\(Limits.maximumOpenDays) days are open. If it may close, "
+                        + "'suanpan window calendar hold --cancel' first")
+            }
         }
-        // They are sent in any case: the node that has replied may lag, and a hold must not get lost.
-        let overrides = changed.overrides
-        try await workspace.apply([.calendar(overrides)], isChanged: overrides != calendar.overrides, output)
+        try await workspace.report(version, isChanged: isChanged, output)
     }
 }
 

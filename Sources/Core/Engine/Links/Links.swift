@@ -99,6 +99,20 @@ final class Links: NodePart {
         markDirty(connection)
     }
 
+    /// Calls `respond`, and counts the bytes that it sends. If the connection has got `Limits.largeReplyBytes` in this
+    /// loop iteration already, this refuses the request instead.
+    func limitLargeReply<Failure>(
+        to reply: ReplyAddress, on connection: Connection, _ respond: () throws(Failure) -> Void
+    ) throws(Failure) {
+        if connection.largeReplies.iteration != context.iteration { connection.largeReplies = (context.iteration, 0) }
+        guard connection.largeReplies.bytes < Limits.largeReplyBytes else {
+            return refuse(reply, shard: .directory, .overloaded, leader: nil)
+        }
+        let before = connection.output.byteCount
+        try respond()
+        connection.largeReplies.bytes += connection.output.byteCount - before
+    }
+
     /// Replies to requests of one connection, each with its part of the decisions.
     ///
     /// - Parameter delay: how long the authorisations of the shard take, in milliseconds.

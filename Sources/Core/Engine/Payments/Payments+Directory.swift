@@ -4,58 +4,64 @@ import SuanpanWire
 
 /// Directory requests of operators, acquirers and readers.
 extension Payments {
-    func changeDirectory(_ request: DirectoryChangeRequest, _ reply: ReplyAddress, _ connection: Connection) {
-        if let merchant = request.ownMerchant {
-            if let directory = directoryLeader, let error = directory.admit(merchant) {
-                // After a refusal, a gateway's client would hold back the requests of its other members too.
-                let failure = DirectoryChangeReply.Failure(change: 0, error: error)
-                return links.send(
-                    DirectoryChangeReply(version: directory.ledger.version, failures: [failure]), to: reply)
-            }
-            // Acquirers together leave most slots to the operators and the settlement agent.
-            _ = logCommand(for: reply, slots: Limits.directoryCommands / 4) { $0.add(request) }
-            return
+    /// Takes a command, and logs it as soon as it is its turn. The reply follows when the command is applied.
+    ///
+    /// - Parameter conditions: of a `ConditionalChangeRequest`; none for a plain write.
+    func changeDirectory(
+        _ command: DirectoryChangeRequest, if conditions: [ConditionalChange] = [], _ reply: ReplyAddress,
+        _ connection: Connection
+    ) {
+        if let merchant = command.ownMerchant, let directory = directoryLeader, let error = directory.admit(merchant) {
+            // After a refusal, a gateway's client would hold back the requests of its other members too.
+            return directory.turnDown(reply, [DirectoryChangeReply.Failure(change: 0, error: error)])
         }
-        guard logCommand(for: reply, { $0.add(request) }) else { return }
-        context.emit(
-            .directoryChange, ["operator": connection.authority.summary, "changes": "\(request.changes.count)"])
+        // Acquirers together leave most slots to the operators and the settlement agent.
+        let slots = command.ownMerchant == nil ? Int.max : Limits.directoryCommands / 4
+        guard let directory = directoryLeader(for: reply, slots: slots) else { return }
+        directory.take(
+            DirectoryLeader.Change(
+                command: command, conditions: conditions, reply: reply, sender: connection.authority.summary))
     }
 
-    /// Logs a command for the directory. The reply follows when the command is applied.
+    /// The directory's leader, if it can take one more command. Otherwise this refuses the command.
     ///
-    /// - Parameters:
-    ///   - slots: the command is refused if so many others wait for the log.
-    ///   - add: puts the command into an entry; false if it does not fit.
-    /// - Returns: false if the command was refused.
-    func logCommand(for reply: ReplyAddress, slots: Int = .max, _ add: (inout EntryBuilder) -> Bool) -> Bool {
-        func refused(_ code: RefusalCode, _ message: String = "") -> Bool {
-            replicas.refuse(reply, shard: .directory, code, message: message)
-            return false
+    /// - Parameter slots: the command is refused if so many others are not applied yet.
+    func directoryLeader(for reply: ReplyAddress, slots: Int = .max) -> DirectoryLeader? {
+        guard let directory = directoryLeader else {
+            replicas.refuse(reply, shard: .directory, .notLeader)
+            return nil
         }
-        guard let directory = directoryLeader, directory.group.isReady else { return refused(.notLeader) }
-        if phase != .running { return refused(.shuttingDown) }
-        if replicas.isDiskFull { return refused(.diskFull) }
-        if replicas.refusesForEpoch(reply, directory.group) || replicas.refusesForDate(reply, directory.group) {
-            return false
-        }
+        guard directory.mayLog(for: reply) else { return nil }
         // A settlement agent may repeat its commands without end. Half of the slots stay for operators.
         let isOperator = links.connections[reply.connection]?.authority.operatorName != nil
-        guard directory.waiting.count < min(slots, Limits.directoryCommands / (isOperator ? 1 : 2)),
-            directory.group.mayPropose(in: context)
-        else { return refused(.overloaded) }
-        var builder = EntryBuilder()
-        guard add(&builder) else { return refused(.frameTooLarge, "send fewer changes in one request") }
-        return directory.log(&builder, reply: reply) || refused(.notLeader)
+        guard directory.openCommands < min(slots, Limits.directoryCommands / (isOperator ? 1 : 2)) else {
+            replicas.refuse(reply, shard: .directory, .overloaded)
+            return nil
+        }
+        return directory
     }
 
-    func listDirectory(_ request: DirectoryListRequest, _ reply: ReplyAddress) {
-        // Only the leader replies, because another replica may have an old list. An operator who edits an old list and
-        // sends it back would undo newer changes.
-        guard let directory = directoryLeader, directory.group.isReady else {
-            return replicas.refuse(reply, shard: .directory, .notLeader)
+    /// Calls `respond` with a ledger that has everything that the directory had committed when the request arrived
+    /// (ReadIndex). A follower, or a leader that was deposed without knowing it, refuses the request instead.
+    ///
+    /// - Parameter bytes: the size of the request.
+    func readDirectory(
+        bytes: Int, _ reply: ReplyAddress, _ connection: Connection, _ respond: @escaping (DirectoryLedger) -> Void
+    ) {
+        let barrier = Queries.Want.barrier { [replicas] _ in
+            guard let directory = replicas.directory else {
+                return replicas.refuse(reply, shard: .directory, .notLeader)
+            }
+            if !replicas.refusesForEpoch(reply, directory.group) { respond(directory.ledger) }
         }
-        if replicas.refusesForEpoch(reply, directory.group) { return }
-        links.send(directory.ledger.list(request), to: reply)
+        queries.read(barrier, of: .directory, bytes: bytes, reply, connection)
+    }
+
+    func listDirectory(_ request: DirectoryListRequest, bytes: Int, _ reply: ReplyAddress, _ connection: Connection) {
+        readDirectory(bytes: bytes, reply, connection) { [links] ledger in
+            // One round of ReadIndex confirms thousands of requests, and each has passed this limit without a reply.
+            links.limitLargeReply(to: reply, on: connection) { links.send(ledger.list(request), to: reply) }
+        }
     }
 
     // MARK: Requests of peers

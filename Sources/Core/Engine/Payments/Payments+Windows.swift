@@ -1,4 +1,5 @@
 import SuanpanClearingModel
+import SuanpanLedger
 import SuanpanWire
 
 /// Settlement windows. The directory decides which window is open, and which one was settled last. Every leader writes
@@ -29,18 +30,14 @@ extension Payments {
 
     // MARK: Requests
 
-    func respond(_ request: WindowRequest, _ reply: ReplyAddress, _ connection: Connection) {
-        guard let directory = replicas.directory, directory.group.isReady else {
-            return replicas.refuse(reply, shard: .directory, .notLeader)
-        }
-        if replicas.refusesForEpoch(reply, directory.group) { return }
-        let ledger = directory.ledger
+    /// - Parameter ledger: from `readDirectory`.
+    func respond(_ request: WindowRequest, from ledger: DirectoryLedger, _ reply: ReplyAddress, _ sender: Authority) {
         let result = ledger.reply(to: request.operation)
         guard let operation = request.operation, result == .done else {
             return links.send(ledger.windowReply(result).named(by: context.map), to: reply)
         }
-        guard logCommand(for: reply, { $0.add(operation) }) else { return }
-        context.emit(.operation, ["operator": connection.authority.summary, "command": "\(operation)"])
+        guard directoryLeader(for: reply)?.logCommand(for: reply, { $0.add(operation) }) == true else { return }
+        context.emit(.operation, ["operator": sender.summary, "command": "\(operation)"])
     }
 
     func respond(_ request: ReportRequest, _ reply: ReplyAddress, _ connection: Connection) {

@@ -83,6 +83,7 @@ final class Payments: NodePart {
 
     /// Proposes the entries that are due. At the end of a round, the leaders send their credits first.
     func propose() {
+        directoryLeader?.logQueuedChanges()
         let endsRound = batching.endsRound(
             now: now, isTick: isTick, records: context.metrics.submittedRecords, undecided: queuedRecords)
         if endsRound {

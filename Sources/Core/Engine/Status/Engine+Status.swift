@@ -188,7 +188,7 @@ extension Engine {
             ("audiences", payments.subscriptions.audiences.shares.fill),
             (
                 "directory_commands",
-                Double(payments.directoryLeader?.waiting.count ?? 0) / Double(Limits.directoryCommands)
+                Double(payments.directoryLeader?.openCommands ?? 0) / Double(Limits.directoryCommands)
             ),
         ]
     }

@@ -89,26 +89,31 @@ package final class DirectoryLedger {
         permissions.map(\.record).sorted { PermissionKey($0) < PermissionKey($1) }
     }
 
-    /// One page of the directory. The request's cursor is the number of items on earlier pages, or the last merchant.
+    /// One page of the directory. A cursor names the last item of the page before, and not a position. So an item that
+    /// is added between two pages makes no other one appear twice.
     package func list(_ request: DirectoryListRequest) -> DirectoryListReply {
-        func page<Item>(_ items: [Item], _ change: (Item) -> DirectoryChange) -> DirectoryListReply {
-            let start = Int(min(request.cursor, UInt64(items.count)))
-            let end = min(start + request.maximumItems, items.count)
-            return DirectoryListReply(
-                version: version, next: end < items.count ? UInt64(end) : 0, items: items[start..<end].map(change))
+        func page<Item>(
+            _ rest: ArraySlice<Item>, cursor: (Item) -> UInt64, _ change: (Item) -> DirectoryChange
+        ) -> DirectoryListReply {
+            let items = rest.prefix(request.maximumItems)
+            let next = items.count < rest.count ? items.last.map(cursor) : nil
+            return DirectoryListReply(version: version, next: next ?? 0, items: items.map(change))
         }
         switch request.subject {
-        case .participants: return page(participantList) { .participant($0) }
-        case .permissions: return page(permissionList) { .permission($0) }
+        case .participants:
+            let rest = participantList.drop { UInt64($0.id.rawValue) <= request.cursor }
+            return page(rest, cursor: { UInt64($0.id.rawValue) }) { .participant($0) }
+        case .permissions:
+            let last = PermissionKey(cursor: request.cursor)
+            let rest = permissionList.drop { PermissionKey($0) <= last }
+            return page(rest, cursor: { PermissionKey($0).cursor }) { .permission($0) }
+        case .merchants:
+            return page(merchants.rows(after: MerchantID(request.cursor)), cursor: \.id.rawValue) { .merchant($0) }
+        case .calendar: return DirectoryListReply(version: version, next: 0, items: [.calendar(calendar.overrides)])
         case .blocks: return listBlocks(request)
         case .profiles: return listProfiles(request)
         case .wallets:
             return DirectoryListReply(version: version, next: 0, items: profiles.wallets.map { .profile($0) })
-        case .merchants:
-            let found = merchants.page(after: MerchantID(request.cursor), atMost: request.maximumItems)
-            let next = found.endIndex < merchants.rows.endIndex ? found.last : nil
-            return DirectoryListReply(
-                version: version, next: next?.id.rawValue ?? 0, items: found.map { .merchant($0) })
         }
     }
 }

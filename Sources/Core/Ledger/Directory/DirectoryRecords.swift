@@ -26,6 +26,16 @@ extension PermissionKey {
             value = UInt32(kind.rawValue)
         }
     }
+
+    /// The key as the cursor of a list: the instructing participant in the upper half, and the debtor in the lower one.
+    /// A kind of debtors is written as kind × 2²⁰, which is no participant's id.
+    var cursor: UInt64 { UInt64(instructing) << 32 | UInt64(scope == 0 ? value : value << 20) }
+
+    init(cursor: UInt64) {
+        let debtors = UInt32(truncatingIfNeeded: cursor)
+        let isKind = debtors.isMultiple(of: 1 << 20)
+        self.init(instructing: UInt32(cursor >> 32), scope: isKind ? 1 : 0, value: isKind ? debtors >> 20 : debtors)
+    }
 }
 
 /// A participant, permission or row of blocks, with the version of its last change.

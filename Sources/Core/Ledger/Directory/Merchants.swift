@@ -18,10 +18,7 @@ struct MerchantTable: WireStruct {
     }
 
     /// The merchants whose ids are higher than this one. O(log merchants).
-    func page(after id: MerchantID, atMost count: Int) -> ArraySlice<Merchant> {
-        let start = rows.partitionPoint { $0.id <= id }
-        return rows[start..<min(start + count, rows.count)]
-    }
+    func rows(after id: MerchantID) -> ArraySlice<Merchant> { rows[rows.partitionPoint { $0.id <= id }...] }
 
     /// Adds merchants, or replaces those with the same ids. Of several changes of one merchant, the last one counts.
     ///

@@ -146,7 +146,7 @@ actor GatewayLoad {
 
     /// Does what `suanpan window calendar open-next` does.
     func openDay() async throws -> BusinessDay {
-        try await workspace.admin.change([.calendar(CalendarOverrides(openedThrough: day))])
+        try await workspace.admin.changeCalendar { [day] in $0.openedThrough = day }
         openedDay = day
         return day
     }

@@ -104,7 +104,11 @@ actor ProgramRun {
         record.participants = [ids[0], ids[1]]
         // The gateway comes first: the simulated banks would respond for any other new participant.
         try await workspace.admin.addToGateway(ids, standsIn: false)
-        try await change(ids.map { .participant(Self.bank($0)) } + [.standIn(ids[1], true)])
+        var edit = DirectoryEdit(ids.map { ConditionalChange(from: nil, to: .participant(Self.bank($0))) })
+        try await reader.carryOut(&edit) { position, _ in
+            throw Failure(.experiment, "somebody else has just added participant \(ids[position]): start the run again")
+        }
+        try await change([.standIn(ids[1], true)])
         try await workspace.admin.addToGateway([ids[1]], standsIn: true)
 
         var environment = try await ProgramEnvironment(workspace, participants: (ids[0], ids[1]))

@@ -7,69 +7,77 @@ extension DirectoryFile {
     private static let shownAdditions = 10
     private static let noValue = "(none)"
 
-    /// Gives rows without a status, a timeout, a cap or a field of the profile the value that their record has now.
+    /// For each item of the file, the change from what the directory has.
+    package func edits(of present: [DirectoryChange]) -> [ConditionalChange] {
+        let known = Dictionary(present.map { (Self.key($0), $0) }) { $1 }
+        return changes.indices.map { position in
+            let read = known[Self.key(changes[position])]
+            return ConditionalChange(from: read, to: item(at: position, replacing: read))
+        }
+    }
+
+    /// An item of the file. If its row has no status, timeout, cap or field of the profile, it keeps the present value.
     /// Otherwise a file that only changes net debit caps would end every suspension, lift every other cap, and remove
     /// every BIC. A missing floor limit means 0, which is the safe value.
-    package mutating func keepUnnamedValues(of present: [DirectoryChange]) {
-        let known = Self.byKey(present)
-        for (position, named) in named.enumerated() {
-            switch (changes[position], known[Self.key(changes[position])]) {
-            case (.participant(var new), .participant(let old)?):
-                if !named.contains("status") { new.status = old.status }
-                if !named.contains("responseTimeoutMs") { new.responseTimeout = old.responseTimeout }
-                changes[position] = .participant(new)
-            case (.permission(var new), .permission(let old)?):
-                if !named.contains("status") { new.status = old.status }
-                if !named.contains("dailyCap") { new.dailyCap = old.dailyCap }
-                if !named.contains("reservedCap") { new.reservedCap = old.reservedCap }
-                changes[position] = .permission(new)
-            case (.merchant(var new), .merchant(let old)?):
-                if !named.contains("status") { new.status = old.status }
-                if !named.contains("country") { new.country = old.country }
-                // The Latin form of another name would be wrong.
-                if !named.contains("latinName"), new.name == old.name { new.latinName = old.latinName }
-                if !named.contains("latinCity"), new.city == old.city { new.latinCity = old.latinCity }
-                changes[position] = .merchant(new)
-            case (.profile(var new), .profile(let old)?):
-                if !named.contains("name") { new.name = old.name }
-                if !named.contains("bic") { new.bic = old.bic }
-                if !named.contains("codePrefix") { new.codePrefix = old.codePrefix }
-                if !named.contains("repairUrl") { new.repairURL = old.repairURL }
-                if !named.contains("memberId") {
-                    new.clearingSystem = old.clearingSystem
-                    new.memberID = old.memberID
-                }
-                changes[position] = .profile(new)
-            default: break
+    package func item(at position: Int, replacing present: DirectoryChange?) -> DirectoryChange {
+        let named = named[position]
+        switch (changes[position], present) {
+        case (.participant(var new), .participant(let old)?):
+            if !named.contains("status") { new.status = old.status }
+            if !named.contains("responseTimeoutMs") { new.responseTimeout = old.responseTimeout }
+            return .participant(new)
+        case (.permission(var new), .permission(let old)?):
+            if !named.contains("status") { new.status = old.status }
+            if !named.contains("dailyCap") { new.dailyCap = old.dailyCap }
+            if !named.contains("reservedCap") { new.reservedCap = old.reservedCap }
+            return .permission(new)
+        case (.merchant(var new), .merchant(let old)?):
+            if !named.contains("status") { new.status = old.status }
+            if !named.contains("country") { new.country = old.country }
+            // The Latin form of another name would be wrong.
+            if !named.contains("latinName"), new.name == old.name { new.latinName = old.latinName }
+            if !named.contains("latinCity"), new.city == old.city { new.latinCity = old.latinCity }
+            return .merchant(new)
+        case (.profile(var new), .profile(let old)?):
+            if !named.contains("name") { new.name = old.name }
+            if !named.contains("bic") { new.bic = old.bic }
+            if !named.contains("codePrefix") { new.codePrefix = old.codePrefix }
+            if !named.contains("repairUrl") { new.repairURL = old.repairURL }
+            if !named.contains("memberId") {
+                new.clearingSystem = old.clearingSystem
+                new.memberID = old.memberID
             }
+            return .profile(new)
+        default: return changes[position]
         }
     }
 
     /// Lines for people: what each row changes, who stays in default, and last the numbers of rows.
-    package func differences(from present: [DirectoryChange]) -> [String] {
-        let known = Self.byKey(present)
+    ///
+    /// - Parameter edits: one for each item of the file, or for its first items.
+    package func differences(_ edits: [ConditionalChange]) -> [String] {
         var text = [String]()
         var added = 0
         var changed = 0
         var rows = 0
-        for (position, change) in changes.enumerated() {
+        for (position, edit) in edits.enumerated() {
             // A profile is a part of its participant's row.
-            if case .profile = change { continue }
+            if case .profile = edit.new { continue }
             rows += 1
-            let key = Self.key(change)
+            let key = Self.key(edit.new)
             let next = position + 1
-            let profile = next < changes.count && lines[next] == lines[position] ? changes[next] : nil
-            guard let old = known[key] else {
+            let profile = next < edits.count && lines[next] == lines[position] ? edits[next] : nil
+            guard let old = edit.read else {
                 added += 1
-                let values = (profile.map(Self.fields) ?? []).filter { $0.text != Self.noValue }
+                let values = (profile.map { Self.fields($0.new) } ?? []).filter { $0.text != Self.noValue }
                 let details = values.map { ", \($0.column) \($0.text)" }.joined()
                 if added <= Self.shownAdditions { text.append("\(key): new\(details)") }
                 continue
             }
-            var pairs = old == change ? [] : Array(zip(Self.fields(old), Self.fields(change)))
+            var pairs = edit.changesNothing ? [] : Array(zip(Self.fields(old), Self.fields(edit.new)))
             if let profile {
-                let before = known[Self.key(profile)].map(Self.fields) ?? Self.profileColumns.map { ($0, Self.noValue) }
-                pairs += zip(before, Self.fields(profile))
+                let before = profile.read.map(Self.fields) ?? Self.profileColumns.map { ($0, Self.noValue) }
+                pairs += zip(before, Self.fields(profile.new))
             }
             let fields = pairs.filter { $0 != $1 }
             text += fields.map { "\(key): \($0.column) \($0.text) → \($1.text)" }
@@ -78,10 +86,6 @@ extension DirectoryFile {
         }
         let counts = "\(added.grouped) new, \(changed.grouped) changed, \((rows - added - changed).grouped) unchanged"
         return text + ["\(rows.counted("row")): \(counts)"]
-    }
-
-    private static func byKey(_ records: [DirectoryChange]) -> [String: DirectoryChange] {
-        Dictionary(records.map { (key($0), $0) }) { $1 }
     }
 
     /// The fields of a record, for people. A permission has no currency, so its columns name their unit.

@@ -212,8 +212,6 @@ package struct DirectoryFile: Sendable {
 
     /// Checks the changes against everything in the directory, so that errors are found before anything is sent.
     ///
-    /// Call `keepUnnamedValues` first.
-    ///
     /// - Parameter merchants: needed only if the file contains merchants.
     package func errors(
         existing: [Participant], permissions: [Permission], merchants: Set<MerchantID> = [],
@@ -236,7 +234,9 @@ package struct DirectoryFile: Sendable {
         for profile in profiles {
             for identifier in identifiers(profile) { owners[identifier.text] = profile.participant }
         }
-        for (change, (line, currency)) in zip(changes, zip(lines, currencies)) {
+        // No rule here depends on a value that a participant or a merchant keeps.
+        let items = edits(of: permissions.map { .permission($0) } + profiles.map { .profile($0) }).map(\.new)
+        for (change, (line, currency)) in zip(items, zip(lines, currencies)) {
             func report(_ field: String, because reason: String) {
                 errors.append(FileError(line: line, column: 1, field: field, reason: reason))
             }

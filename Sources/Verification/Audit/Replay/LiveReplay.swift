@@ -40,6 +40,19 @@ package struct ReplayedPosition: Hashable, Sendable {
     }
 }
 
+/// What clients can read of the directory, without the blocks. The lists have no order.
+package struct ReplayedDirectory: Sendable {
+    package var version: DirectoryVersion
+    package var participants: [Participant]
+    package var permissions: [Permission]
+    package var merchants: [Merchant]
+    package var profiles: [ParticipantProfile]
+    package var overrides: CalendarOverrides
+    package var windows: WindowState
+    /// Whether the directory takes newer items from the shards, between a disaster recovery and the start of its epoch.
+    package var isResyncing: Bool
+}
+
 /// Runs the audit's model for all shards on committed entries that the caller provides. It reads no files.
 ///
 /// The caller passes the entries of a shard in log order. It passes entries of the directory before a shard logs their
@@ -160,6 +173,9 @@ package final class LiveReplay {
         guard debtor != instructing, model.accounts.base[debtor].hasStandIn else { return nil }
         return model.permission(of: instructing, over: debtor).map { model.permissions.base[$0.row] }
     }
+
+    /// The directory after its last applied entry. O(items).
+    package var directoryState: ReplayedDirectory { directory.state }
 
     /// The directory's version after its last change of a participant; `nil` = it has none, or has lost it.
     package func version(of participant: ParticipantID) -> DirectoryVersion? {

@@ -26,8 +26,9 @@ final class DirectoryModel {
     private(set) var blockChanges: [(version: UInt64, block: AccountBlock)] = []
     /// Merchants have no versions, and are on no page.
     private var merchants: [MerchantID: Merchant] = [:]
-    /// Every BIC, member id and code prefix that a profile ever had, by its `key`, and its participant. Profiles have
-    /// no versions either.
+    /// Profiles have no versions either.
+    private var profiles: [ParticipantID: ParticipantProfile] = [:]
+    /// Every BIC, member id and code prefix that a profile ever had, by its `key`, and its participant.
     private var owners: [String: ParticipantID] = [:]
     private var identifierCounts: [ParticipantID: Int] = [:]
     /// The calendars with the versions from which they are in force. The calendars before a restored state are unknown.
@@ -55,6 +56,17 @@ final class DirectoryModel {
         maximumParticipants = topology.maximumParticipants
         windows = WindowBook(topology: topology, findings: findings)
         self.findings = findings
+    }
+
+    /// O(items).
+    var state: ReplayedDirectory {
+        let records = current.values.compactMap { changes[$0] }
+        return ReplayedDirectory(
+            version: DirectoryVersion(version),
+            participants: records.compactMap { if case .participant(let one) = $0 { one } else { nil } },
+            permissions: records.compactMap { if case .permission(let one) = $0 { one } else { nil } },
+            merchants: Array(merchants.values), profiles: Array(profiles.values), overrides: calendar.overrides,
+            windows: windows.state, isResyncing: isResyncing)
     }
 
     /// Applies one entry of the directory's log.
@@ -190,6 +202,7 @@ final class DirectoryModel {
         participantCount = participants
         permissionCount = permissions
         for case .merchant(let one, _) in items { merchants[one.id] = one }
+        for case .profile(let one) in items { profiles[one.participant] = one }
         self.owners = owners
         identifierCounts = counts
         for item in items {
@@ -389,13 +402,16 @@ final class DirectoryModel {
             restored[version] = try reader.blockRow()
         }
         merchants = [:]
+        profiles = [:]
         for _ in 0..<(try reader.count("merchants", atMost: Limits.maximumMerchants)) {
             let merchant = try reader.merchant()
             merchants[merchant.id] = merchant
         }
         var identifiers: [(participant: ParticipantID, identifier: String)] = []
         for _ in 0..<(try reader.count("profiles", atMost: Limits.maximumParticipants)) {
-            let id = try reader.profile().participant
+            let profile = try reader.profile()
+            let id = profile.participant
+            profiles[id] = profile
             for _ in 0..<(try reader.count("identifiers", atMost: 16)) {
                 identifiers.append((id, try reader.text("an identifier")))
             }

@@ -81,6 +81,7 @@ final class SimulatedClient {
         core.tick(now: monotonic(world), &out)
         if listener != nil, bank == nil || !world.parameters.hasPromptBanks { wander(in: world) }
         if agent != nil { agentTick(in: world) }
+        if role == .office { world.editorsTick() }
         if role != .office, role != .subscriber { submitMore(in: world) }
         scheduleIteration(in: world)
         world.queue.push(.clientTick(client: number), at: world.now + 10_000)

@@ -210,6 +210,7 @@ extension World {
     func operatorCallEnded(_ call: CallCompletion) {
         if call.token == cutOffs.token { return cutOffs.observed(windowReply(call.result)) }
         if call.token == mapEditor.token { return editorCallEnded(call.result) }
+        if editorsCallEnded(call) { return }
         guard let (token, count) = simulatedOperator.changesUnderWay, token == call.token else { return }
         // Changes without an acknowledgement are sent again. Each change contains the new state of a participant, so it
         // is idempotent.

@@ -134,6 +134,7 @@ extension Checker {
                 commits.append((shard, next))
                 if term.epoch > begun[shard.position] { begin(term.epoch, in: shard) }
                 if agreesOnLosses { report(LedgerModel.self, replay.problem) }
+                if shard.isDirectory { directoryChanged(isLoss: false) }
                 if !shard.isDirectory { checkRecords(of: shard, from: ordinal) }
                 if !shard.isDirectory { checkTime(of: entry.payload, shard, term) }
             }

@@ -29,6 +29,8 @@ package final class Checker {
     let newReplay: () -> LiveReplay
     /// The committed data entries that are not lost, in the order of their commits.
     var commits: [(shard: ShardID, index: LogIndex)] = []
+    /// The states of the model's directory, oldest first. See `beginDirectoryRead`.
+    var directoryStates: [ReplayedDirectory] = []
     /// For each shard, the epoch of its last committed data entry.
     var begun: [Epoch]
     /// Where each shard's log ends in the backup, by the number of the disaster recovery that was given the backup.
@@ -101,6 +103,7 @@ package final class Checker {
     var onlyPartiesLearn = OnlyPartiesLearn()
     var rightsAtAcceptance = RightsAtAcceptance()
     var identifiersStay = IdentifiersStay()
+    var noLostUpdate = NoLostUpdate()
     var blocksHold = BlocksHold()
     var equalSortedRuns = EqualSortedRuns()
     var sortedRunsComplete = SortedRunsComplete()
@@ -149,7 +152,7 @@ package final class Checker {
             realTimeOrder, boundedMemory, notifiedPayments, equalReports, netPositions, closedWindows, prefundedOnly,
             settledOnce, moneyAtCentralBank, onlyPartiesLearn, rightsAtAcceptance, timeoutsRun, identifiersStay,
             blocksHold, equalSortedRuns, sortedRunsComplete, keptEntries, mapConverges, oneHistory,
-            recoveryMakesNoMoney,
+            recoveryMakesNoMoney, noLostUpdate,
         ]
         return Coverage(rows: (invariants + products.all).map { $0.coverage })
     }

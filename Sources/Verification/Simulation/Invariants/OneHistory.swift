@@ -117,7 +117,10 @@ extension Checker {
             if !shard.isDirectory { checkRecords(of: shard, from: first, isAgain: true) }
         }
         equalStates.forget(shard)
-        if shard.isDirectory { return identifiersStay.forget(after: shared) }
+        if shard.isDirectory {
+            directoryChanged(isLoss: true)
+            return identifiersStay.forget(after: shared)
+        }
         reports.cut(shard) { replay.report(of: shard, window: $0) != nil }
         realTimeOrder.forget(after: shared, of: shard, topology.slots)
         hasGoneBack?()

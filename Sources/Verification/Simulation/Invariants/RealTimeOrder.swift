@@ -1,4 +1,6 @@
+import SuanpanAudit
 import SuanpanClearingModel
+import SuanpanWire
 
 /// The position of a record in a shard's log.
 struct LogSlot: Comparable {
@@ -8,11 +10,12 @@ struct LogSlot: Comparable {
     static func < (a: LogSlot, b: LogSlot) -> Bool { (a.index, a.slot) < (b.index, b.slot) }
 }
 
-/// Checks that each shard is linearizable, by the order in which clients send requests and get replies.
+/// Checks that each shard and the directory are linearizable, by the order in which clients send requests and get replies.
 struct RealTimeOrder: Invariant {
     static let rule =
         "if a payment was acknowledged before another one was sent, it comes first in the shard's log, and later "
-        + "queries and positions include it (Raft thesis §6.4)"
+        + "queries and positions include it; a page of the directory, or its windows, show one state between request "
+        + "and reply (Raft thesis §6.4)"
     private(set) var tally = Tally()
 
     /// What a client has learned about an id. A final outcome replaces `reserved`.
@@ -97,5 +100,33 @@ struct RealTimeOrder: Invariant {
         return
             "a query of \(id), sent at \(sentAt), found \(outcome?.name ?? "nothing"); it was acknowledged as "
             + "\(known.outcome.name) in entry \(known.index) of shard \(shard) at \(known.at)"
+    }
+
+    /// A client got a page of the directory. It must continue the page before, without a gap or a repetition.
+    ///
+    /// - Parameter states: all that the directory had between the request and the reply.
+    mutating func listed(
+        _ page: DirectoryListReply, for read: DirectoryRead, during states: ArraySlice<ReplayedDirectory>
+    ) -> String? {
+        tally.checks += 1
+        let size = read.request.maximumItems
+        for state in states where state.version == page.version {
+            let rest = state.items(of: read.request.subject).drop { item in
+                read.last.map { item.placeInList <= $0.placeInList } ?? false
+            }
+            if rest.prefix(size).elementsEqual(page.items), (rest.count > size) == (page.next != 0) { return nil }
+        }
+        return
+            "a page of \(read.request.subject) has version \(page.version) and \(page.items); the directory had no such "
+            + "page while the request was open, in versions \(states.map(\.version))"
+    }
+
+    /// A client got the directory's windows.
+    ///
+    /// - Parameter states: all that the directory had between the request and the reply.
+    mutating func windows(_ windows: WindowState, during states: ArraySlice<ReplayedDirectory>) -> String? {
+        tally.checks += 1
+        if states.contains(where: { $0.windows == windows }) { return nil }
+        return "the directory reported \(windows); while the request was open, it had \(states.map(\.windows))"
     }
 }

@@ -69,6 +69,8 @@ package struct WorldParameters: Sendable {
     package var hasHostile = false
     /// Whether operators change profiles, and try to move BICs and member ids between participants.
     package var hasProfiles = false
+    /// Whether two operators edit the same rows of the directory, and read it from deposed leaders too.
+    package var hasEditors = false
     /// Whether half of the look-ups are fetches, and the hostile participant fetches the payments of others.
     package var hasFetches = false
     /// Whether wallets race for the bills of a merchant.
@@ -186,6 +188,7 @@ package struct WorldParameters: Sendable {
         if hasHostile { parts.append("a hostile participant") }
         if hasSettlement { parts.append(schedule > 0 ? "cut-offs every \(schedule) s" : "cut-offs by hand") }
         if hasProfiles { parts.append("profiles of participants") }
+        if hasEditors { parts.append("two editors of the directory") }
         if hasFetches { parts.append("fetches") }
         if hasBills { parts.append("bills") }
         if hasBlocks { parts.append("blocks") }

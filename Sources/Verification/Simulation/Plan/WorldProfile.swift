@@ -128,6 +128,7 @@ extension WorldParameters {
         hasTwoCurrencies = chance("hasTwoCurrencies", 20)
         hasHostile = chance("hasHostile", 30, [.ledger: 75])
         hasProfiles = chance("hasProfiles", 25, [.ledger: 60])
+        hasEditors = chance("hasEditors", 25, [.consensus: 75])
         hasFetches = chance("hasFetches", 50, [.ledger: 75])
         hasBills = chance("hasBills", 20, [.ledger: 60])
         hasBlocks = chance("hasBlocks", 20, [.ledger: 60])

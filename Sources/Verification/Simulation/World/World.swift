@@ -34,6 +34,7 @@ package final class World {
     var links: [PeerLink] = []
     var clients: [SimulatedClient] = []
     var simulatedOperator: SimulatedOperator
+    var editors: SimulatedEditors
     var mapEditor: SimulatedMapEditor
     var cutOffs: SimulatedCutOffs
     var disaster: Disaster
@@ -120,6 +121,7 @@ package final class World {
         if parameters.hasSettlement { roles.append(.agent) }
         network = SimulatedNetwork(ends: all.count + roles.count)
         simulatedOperator = SimulatedOperator(parameters: parameters, seed: draws.hash("operator"))
+        editors = SimulatedEditors(random: draws.stream("editors"))
         cutOffs = SimulatedCutOffs(parameters: parameters, seed: draws.hash("cut-offs"))
         disaster = Disaster(random: draws.stream("disaster"))
         backup = parameters.hasBackup ? SimulatedBackup(seed: draws.hash("backup")) : nil

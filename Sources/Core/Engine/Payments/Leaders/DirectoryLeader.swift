@@ -20,6 +20,10 @@ final class DirectoryLeader: NodePart {
     var resync = ResyncProgress()
     /// Who waits for the result of a command, oldest first. For what the leader does by itself this is nobody.
     private(set) var waiting = Deque<(index: LogIndex, term: Term, reply: ReplyAddress)>()
+    /// The changes that are not logged yet, oldest first. See `logQueuedChanges`.
+    var queuedChanges = Deque<Change>()
+    /// The entry of the last change that this leader has logged.
+    var lastChange = LogIndex.zero
     /// How many changes of merchants each direct participant has sent in the second that ends at `until`.
     private var merchantChanges = (until: MonotonicTime(rawValue: 0), counts: [ParticipantID: Int]())
 
@@ -32,6 +36,9 @@ final class DirectoryLeader: NodePart {
         sequence = replica.ledger.sequence
         replica.cutOffAppliedAt = replica.cutOffAppliedAt ?? context.now
     }
+
+    /// The number of commands that are queued, or logged and not applied yet.
+    var openCommands: Int { queuedChanges.count + waiting.count }
 
     /// Logs what a leader decides by itself.
     func tick() {
@@ -98,6 +105,32 @@ final class DirectoryLeader: NodePart {
         return count > Limits.merchantChanges ? .tooManyChanges : nil
     }
 
+    /// Whether a client's command can be logged now. If not, this refuses the command.
+    func mayLog(for reply: ReplyAddress) -> Bool {
+        guard group.isReady else { return refuse(reply, .notLeader) }
+        if phase != .running { return refuse(reply, .shuttingDown) }
+        if replicas.isDiskFull { return refuse(reply, .diskFull) }
+        if replicas.refusesForEpoch(reply, group) || replicas.refusesForDate(reply, group) { return false }
+        return group.mayPropose(in: context) || refuse(reply, .overloaded)
+    }
+
+    /// Logs a client's command, after `mayLog`. The reply follows when the command is applied.
+    ///
+    /// - Parameter add: puts the command into an entry; false if it does not fit.
+    /// - Returns: false if the command was refused.
+    func logCommand(for reply: ReplyAddress, _ add: (inout EntryBuilder) -> Bool) -> Bool {
+        var builder = EntryBuilder()
+        guard add(&builder) else { return refuse(reply, .frameTooLarge, "send fewer changes in one request") }
+        return log(&builder, reply: reply) || refuse(reply, .notLeader)
+    }
+
+    /// Refuses a command that is not in the log. Returns false.
+    @discardableResult
+    private func refuse(_ reply: ReplyAddress, _ code: RefusalCode, _ message: String = "") -> Bool {
+        replicas.refuse(reply, shard: .directory, code, message: message)
+        return false
+    }
+
     /// Logs a command. The reply follows when the command is applied.
     ///
     /// - Returns: false if this replica is losing its leadership. Then there is no reply.
@@ -127,11 +160,12 @@ final class DirectoryLeader: NodePart {
         }
     }
 
-    /// Refuses every command that is not applied yet, in doubt: the next leader may still commit the command.
+    /// Refuses every command that is not applied yet. A logged one is in doubt: the next leader may still commit it.
     func refuseAll() {
         for command in waiting where !command.reply.isNobody {
             replicas.refuse(command.reply, shard: group.shard, .notLeader, inDoubt: true)
         }
         waiting.removeAll()
+        while let change = queuedChanges.popFirst() { refuse(change.reply, .notLeader) }
     }
 }

@@ -3,16 +3,17 @@ import SuanpanClearingModel
 import SuanpanLedger
 import SuanpanWire
 
-/// Serves linearizable queries for payments and positions. A reply always includes everything that was committed before
-/// the query arrived. So each read waits for two things: a quorum must confirm that this replica still leads, and the
-/// replica must apply all entries up to the commit index of that moment. Reads write nothing to the log.
+/// Serves linearizable reads of payments, positions and the directory. A reply always includes everything that was
+/// committed before the read arrived. So each read waits for two things: a quorum must confirm that this replica still
+/// leads, and the replica must apply all entries up to the commit index of that moment. Reads write nothing to the log.
 final class Queries: NodePart {
     enum Want {
         /// If it has a time, the reply is held until then, or until the first id is no longer reserved.
         case query([TransactionID], holdUntil: MonotonicTime?)
         case fetch(TransactionID, secret: UInt64)
         case position(ParticipantID)
-        /// Only the certainty that this replica has applied everything that the shard has decided.
+        /// Only the certainty that this replica has applied everything that the shard has decided. This is the only
+        /// read of the directory.
         case barrier(then: (Connection) -> Void)
 
         var count: Int { if case .query(let ids, _) = self { ids.count } else { 1 } }
@@ -80,7 +81,7 @@ final class Queries: NodePart {
     func read(
         _ want: Want, of shard: ShardID, bytes: Int, _ reply: ReplyAddress, _ connection: Connection
     ) {
-        guard let group = replicas.groups[shard], group.clearing != nil, group.isReady else {
+        guard let group = replicas.groups[shard], group.isReady else {
             return replicas.refuse(reply, shard: shard, .notLeader)
         }
         let account = connection.account
@@ -104,16 +105,16 @@ final class Queries: NodePart {
     /// Only this read is served here: one round confirms thousands of reads, and each of them gets its own call.
     func confirmed(_ token: UInt64, at index: LogIndex, _ group: Group) {
         let slot = Int(group.shard.rawValue)
-        guard let shard = group.clearing, let read = unconfirmed[slot].removeValue(forKey: token) else { return }
-        if index <= group.applied { serve(read, shard) } else { confirmed[slot].append((index, read)) }
+        guard let read = unconfirmed[slot].removeValue(forKey: token) else { return }
+        if index <= group.applied { serve(read, group) } else { confirmed[slot].append((index, read)) }
     }
 
     /// Serves the reads whose index is applied now.
     func serve(_ group: Group) {
         let slot = Int(group.shard.rawValue)
         if !held[slot].isEmpty { serveHeld(group) }
-        while let index = confirmed[slot].first?.index, index <= group.applied, let shard = group.clearing {
-            serve(confirmed[slot].removeFirst().read, shard)
+        while let index = confirmed[slot].first?.index, index <= group.applied {
+            serve(confirmed[slot].removeFirst().read, group)
         }
     }
 
@@ -139,27 +140,29 @@ final class Queries: NodePart {
         return due
     }
 
-    private func serve(_ read: Read, _ shard: ClearingShard) {
-        let slot = Int(shard.shard.rawValue)
-        switch read.want {
-        case .query(let ids, let until):
+    private func serve(_ read: Read, _ group: Group) {
+        let slot = Int(group.shard.rawValue)
+        switch (read.want, group.clearing) {
+        case (.query(let ids, let until), let shard?):
             guard let until, now < until, let account = read.request.account, holds.hasRoom(for: 1, of: account),
                 shard.ledger.isReserved(ids[0])
             else { return duplicateCheck.start(check(ids, for: .query, shard, read.request)) }
             holds.add(1, to: account)
             held[slot].append(HeldQuery(ids: ids, request: read.request, account: account, until: until))
-        case .fetch(let id, let secret):
+        case (.fetch(let id, let secret), let shard?):
             let check = check([id], for: .fetch, shard, read.request)
             check.secret = secret
             check.isOfStranger = links.connections[read.request.reply.connection]?.authority.maySee(id) == false
             duplicateCheck.start(check)
-        case .position(let participant):
+        case (.position(let participant), let shard?):
             end(read.request)
             links.send(shard.ledger.position(of: participant), to: read.request.reply)
-        case .barrier(let then):
+        case (.barrier(let then), _):
             end(read.request)
             guard let connection = links.connections[read.request.reply.connection] else { return }
             then(connection)
+        // The directory has no payments and no positions.
+        case (_, nil): refuse(read.request, group)
         }
     }
 
