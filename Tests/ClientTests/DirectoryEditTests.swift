@@ -81,6 +81,15 @@ struct DirectoryEditTests {
         #expect(edit.applied == 1_000)
     }
 
+    @Test("keeps a participant and its profile in one request")
+    func wholeRows() {
+        let rows = (1...600).flatMap { number -> [DirectoryChange] in
+            [.participant(bank(number)), .profile(ParticipantProfile(participant: ParticipantID(number), name: "A"))]
+        }
+        let edit = DirectoryEdit(([.participant(bank(999))] + rows).map { ConditionalChange(from: nil, to: $0) })
+        #expect(edit.request?.changes.count == 999)
+    }
+
     @Test("sends an acquirer's merchants one by one")
     func ownMerchants() {
         let edit = DirectoryEdit((1...3).map { ConditionalChange(from: nil, to: .ownMerchant(merchant($0))) })

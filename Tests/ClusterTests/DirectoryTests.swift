@@ -119,6 +119,24 @@ extension RealProcesses {
         try cluster.expectValidAudit()
     }
 
+    @Test func anInterruptedImportSaysHowFarItCame() throws {
+        let cluster = try LocalCluster.up(nodes: 1, shards: 2, "--replicas", "1")
+        defer { cluster.end() }
+        // An acquirer changes 20 merchants a second, so this import would take 50 s.
+        let rows = (2_000_001...2_001_000).map { "\($0),2,123,5814,Own shop,Hangzhou\n" }
+        let file = try cluster.file("own.csv", "merchant,acquirer,account,category,name,city\n" + rows.joined())
+        func imported() throws -> Int {
+            try cluster.mustRun(["participants", "list", "--merchants", "--csv"]).out.ranges(of: "Own shop").count
+        }
+        let child = try cluster.start("participants", "import", file, "--as", "2")
+        try eventually("the first merchants") { try imported() > 1 }
+        child.signal(SIGINT)
+        let outcome = try child.wait()
+        let reported = try #require(outcome.out.firstMatch(of: /(\d+) new, 0 changed/).flatMap { Int($0.1) })
+        #expect(outcome.code == 130 && outcome.error.contains("stopped at line \(reported + 2) of"), "\(outcome)")
+        #expect(try [reported, reported + 1].contains(imported()))
+    }
+
     @Test func participantsHaveNames() throws {
         let cluster = try LocalCluster.up(nodes: 1, shards: 2, "--replicas", "1")
         defer { cluster.end() }

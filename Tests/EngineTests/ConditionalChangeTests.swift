@@ -141,6 +141,18 @@ struct ConditionalChangeTests {
         #expect(connection.client.refusals.values.count { $0.code == .overloaded } == 100 - Limits.directoryCommands)
     }
 
+    @Test("gets few large replies at a time, also after it has waited")
+    func largeConflicts() throws {
+        let connection = try DirectoryConnection()
+        let name = String(repeating: "x", count: Limits.merchantName)
+        connection.send(DirectoryChangeRequest(changes: (1...1_000).map { .merchant(merchant($0, name: name)) }))
+        let changes = (1...1_000).map { ConditionalChange(from: nil, to: .merchant(merchant($0))) }
+        let requests = (0..<5).map { _ in connection.send(ConditionalChangeRequest(changes: changes)) }
+        connection.cluster.run(milliseconds: 20)
+        #expect(connection.failures(of: requests[0])?.count == 1_000)
+        #expect(requests.dropFirst().allSatisfy { connection.client.refusals[$0]?.code == .overloaded })
+    }
+
     @Test("of an acquirer keeps the rules for its own merchants")
     func ownMerchant() throws {
         let connection = try DirectoryConnection(as: .participant(ParticipantID(1)))

@@ -60,7 +60,10 @@ package struct DirectoryEdit: Sendable {
         guard applied < changes.count else { return nil }
         if case .ownMerchant = changes[applied].new { return ConditionalChangeRequest(changes: [changes[applied]]) }
         let next = changes[applied...].prefix(ConditionalChangeRequest.maximumChanges)
-        let count = DirectoryChangeRequest.requests(for: next.map(\.new))[0].changes.count
+        var count = DirectoryChangeRequest.requests(for: next.map(\.new))[0].changes.count
+        // A participant and the profile behind it are one row of a file, which must not be imported in half.
+        let boundary = changes[(applied + count - 1)...].prefix(2).map(\.new)
+        if count > 1, case .participant = boundary.first, case .profile = boundary.last { count -= 1 }
         return ConditionalChangeRequest(changes: Array(next.prefix(count)))
     }
 }

@@ -192,6 +192,17 @@ extension SuanpanClient {
         return merchant.id == id ? merchant : nil
     }
 
+    /// Those of these merchants that the directory has. Each look-up takes a round trip of the directory's quorum, so
+    /// all are sent at once.
+    package func merchants(_ ids: Set<MerchantID>) async throws(ClientError) -> [MerchantID: Merchant] {
+        let requests = ids.map { DirectoryListRequest(.merchants, cursor: $0.rawValue &- 1, maximumItems: 1) }
+        var found: [MerchantID: Merchant] = [:]
+        for result in await send(all: requests) {
+            if case .merchant(let one) = try result.get().items.first, ids.contains(one.id) { found[one.id] = one }
+        }
+        return found
+    }
+
     /// The first item with this key or a higher one.
     private func item(
         _ subject: DirectoryListRequest.Subject, from key: UInt64

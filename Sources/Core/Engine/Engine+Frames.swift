@@ -197,7 +197,7 @@ extension Engine {
                 if authorise(request, of: connection.authority, reply) { try respond(request) }
             }
             guard R.hasLargeReply else { return try decodeAndRespond() }
-            try links.limitLargeReply(to: reply, on: connection, decodeAndRespond)
+            try links.limitLargeReply(to: reply, decodeAndRespond)
         }
         let bytes = header.length
         let slots = context.configuration.topology.slots

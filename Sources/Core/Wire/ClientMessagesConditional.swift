@@ -29,17 +29,20 @@ public struct ConditionalChange: WireStruct, Hashable {
 }
 
 extension DirectoryChange {
-    /// What a condition compares. A participant's default and stand-in are left out, because replacing the participant
-    /// cannot undo them.
-    package var comparedValue: DirectoryChange {
-        switch self {
-        case .participant(var participant):
+    /// What a condition compares. These are bytes, because Swift takes two spellings of a Unicode text for equal.
+    ///
+    /// A participant's default and stand-in are left out, because replacing the participant cannot undo them.
+    package var comparedValue: [UInt8] {
+        var item = self
+        if case .ownMerchant(let merchant) = self { item = .merchant(merchant) }
+        if case .participant(var participant) = self {
             participant.isInDefault = false
             participant.hasStandIn = false
-            return .participant(participant)
-        case .ownMerchant(let merchant): return .merchant(merchant)
-        default: return self
+            item = .participant(participant)
         }
+        var writer = WireWriter(reserving: 128)
+        item.encode(into: &writer)
+        return writer.bytes
     }
 }
 
@@ -59,8 +62,6 @@ extension FieldCoder {
 public struct ConditionalChangeRequest: Request, Hashable {
     public typealias Reply = DirectoryChangeReply
     public static let frameType = FrameType.conditionalChange
-    /// Each conflict brings the present item, which may be much longer than the one in the request.
-    public static let hasLargeReply = true
     /// A reply with conflicts of so many of the longest profiles still fits into a frame.
     public static let maximumChanges = DirectoryChangeRequest.changesAtOnce
 

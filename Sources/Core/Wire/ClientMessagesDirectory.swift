@@ -209,7 +209,6 @@ public struct DirectoryChangeReply: ClientMessage, Hashable {
 /// Requests one page of the directory. Each page is linearizable, but the directory may change between two pages.
 public struct DirectoryListRequest: Request, Hashable {
     public typealias Reply = DirectoryListReply
-    public static let hasLargeReply = true
     public static let frameType = FrameType.directoryList
     public static let maximumItems = 4_096
     /// A page has at most so many profiles. With the longest names, more would not fit into a frame.

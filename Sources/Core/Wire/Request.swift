@@ -10,7 +10,8 @@ public protocol Request: ClientMessage {
 
     /// Whether the client may send it again when it does not know whether the first one arrived.
     static var isIdempotent: Bool { get }
-    /// Whether the reply can be much larger than the request. A connection gets only a few of those at a time.
+    /// Whether the reply comes at once, and can be much larger than the request. A connection gets only a few of those
+    /// at a time. The engine applies the same limit to large replies that come later, when it sends them.
     static var hasLargeReply: Bool { get }
 
     /// A node refuses everybody else with `unauthorised`.

@@ -56,4 +56,17 @@ struct DirectoryReadTests {
         #expect(connection.client.refusals.values.count { $0.code == .overloaded } == requests.count - pages.count)
         #expect(try connection.reply(to: DirectoryListRequest(.merchants)).items.count == 1_000)
     }
+
+    @Test("of one item is not refused behind a large page, but has a limit too")
+    func lookUps() throws {
+        let connection = try DirectoryConnection(as: .participant(ParticipantID(1)))
+        let name = String(repeating: "x", count: Limits.merchantName)
+        connection.scenario.change((1...1_000).map { .merchant(merchant($0, name: name)) })
+        for _ in 0..<3 { connection.send(DirectoryListRequest(.merchants)) }
+        let lookUps = (0..<30_000).map { _ in connection.send(DirectoryListRequest(.merchants, maximumItems: 1)) }
+        connection.cluster.settle()
+        let refusals = connection.client.refusals
+        #expect(refusals[3]?.code == .overloaded && lookUps.prefix(1_000).allSatisfy { refusals[$0] == nil })
+        #expect(refusals[lookUps[29_999]]?.code == .overloaded)
+    }
 }

@@ -67,6 +67,15 @@ struct ConditionTests {
         #expect(conflicts((nil, added), (nil, profile)) == [])
     }
 
+    @Test("tell two spellings of a Unicode text apart")
+    func spellings() {
+        let composed = DirectoryChange.merchant(merchant(1, name: "Caf\u{E9}"))
+        let decomposed = DirectoryChange.merchant(merchant(1, name: "Cafe\u{301}"))
+        driver.apply([[composed]])
+        #expect(!ConditionalChange(from: composed, to: decomposed).changesNothing)
+        #expect(conflicts((decomposed, .merchant(merchant(1)))) == [0])
+    }
+
     @Test("ignore a default and a stand-in, which the change cannot undo")
     func flags() {
         driver.apply([[.defaulted(ParticipantID(1), true), .standIn(ParticipantID(1), true)]])
@@ -74,8 +83,8 @@ struct ConditionTests {
     }
 }
 
-@Suite("The pages of the directory")
-struct DirectoryPageTests {
+@Suite("The pages of a list of the directory")
+struct DirectoryListTests {
     @Test("have each item once, also if items are added before the cursor", arguments: 1...4)
     func additionsBetweenPages(size: Int) {
         let driver = DirectoryDriver()

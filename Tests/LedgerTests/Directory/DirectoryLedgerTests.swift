@@ -173,7 +173,8 @@ struct DirectoryLedgerTests {
         ]
         // The `MerchantTests` of ledger and engine reach these.
         let ofAcquirers: [DirectoryError] = [.notOwnMerchant, .merchantSuspended, .acquirerSuspended, .tooManyChanges]
-        let rest = Set(DirectoryError.allCases).subtracting(reached).subtracting(ofProfiles + ofAcquirers)
+        // Applying never finds a conflict: see `ConditionTests`.
+        let rest = Set(DirectoryError.allCases).subtracting(reached).subtracting(ofProfiles + ofAcquirers + [.conflict])
         #expect(rest == [.tooManyParticipants, .tooManyPermissions, .tooManyMerchants, .tooManyBlocks])
     }
 

@@ -58,22 +58,17 @@ struct ParticipantsImport: AsyncParsableCommand {
         let client = try acquirer.map { try workspace.admin.asParticipant($0) } ?? workspace.admin.asEditor()
         defer { client.close() }
         let present = try await acquirer == nil ? check(contents, with: client) : client.list(.merchants)
-        var edits = contents.edits(of: present)
+        let edits = contents.edits(of: present)
         if dryRun {
             let differences = contents.differences(edits)
             output.render(DirectoryResult(differences: differences), text: differences.joined(separator: "\n"))
             return Terminal.note("nothing was imported, because of --dry-run")
         }
-        let version: DirectoryVersion
-        do {
-            version = try await send(&edits, of: contents, with: client)
-        } catch {
-            if edits.contains(where: { !$0.changesNothing }) { show(contents.differences(edits)) }
-            throw error
-        }
-        let differences = contents.differences(edits)
-        show(differences)
-        let changed = edits.count { !$0.changesNothing }
+        let (version, effects) = try await untilInterrupted { try await send(edits, of: contents, with: client) }
+        let differences = contents.differences(effects)
+        // The JSON has the differences in its result.
+        if !output.json { output.render(differences, text: differences.joined(separator: "\n")) }
+        let changed = effects.count { !$0.changesNothing }
         guard contents.hasMerchants else {
             return try await workspace.report(version, isChanged: changed > 0, differences: differences, output)
         }
@@ -107,34 +102,49 @@ struct ParticipantsImport: AsyncParsableCommand {
         return present + profiles.map { .profile($0) }
     }
 
-    /// Sends the items that differ from the directory.
+    /// Sends the items that differ from the directory. After an error or Ctrl-C, it shows how far it has come.
     ///
-    /// - Parameter edits: one for each item of the file. Afterwards they say what was really changed. After an error,
-    ///   they end before the first item that is not known to be applied.
+    /// - Parameter edits: one for each item of the file.
+    /// - Returns: the directory's version, and for each item what was really changed.
     private func send(
-        _ edits: inout [ConditionalChange], of contents: DirectoryFile, with client: SuanpanClient
-    ) async throws -> DirectoryVersion {
+        _ edits: [ConditionalChange], of contents: DirectoryFile, with client: SuanpanClient
+    ) async throws -> (DirectoryVersion, [ConditionalChange]) {
         func signed(_ item: DirectoryChange) -> DirectoryChange {
             if acquirer != nil, case .merchant(let merchant) = item { .ownMerchant(merchant) } else { item }
         }
         let positions = edits.indices.filter { !edits[$0].changesNothing }
         var edit = DirectoryEdit(positions.map { ConditionalChange(from: edits[$0].read, to: signed(edits[$0].new)) })
-        defer {
-            Terminal.progress(nil)
-            for (position, effect) in zip(positions, edit.effects) { edits[position] = effect }
-            if edit.applied < positions.count { edits.removeSubrange(positions[edit.applied]...) }
+        var effects: [ConditionalChange] {
+            var all = edits
+            for (position, effect) in zip(positions, edit.effects) { all[position] = effect }
+            return all
         }
-        return try await client.carryOut(&edit) { applied in
-            guard applied > 0, Terminal.canRedraw else { return }
-            let text = "\(applied.grouped) of \(positions.count.grouped) changes"
-            Terminal.progress(text, done: Double(applied) / Double(positions.count))
-        } remake: { change, present in
-            signed(contents.item(at: positions[change], replacing: present))
+        do {
+            defer { Terminal.progress(nil) }
+            let version = try await client.carryOut(&edit) { applied in
+                guard applied > 0, Terminal.canRedraw else { return }
+                let text = "\(applied.grouped) of \(positions.count.grouped) changes"
+                Terminal.progress(text, done: Double(applied) / Double(positions.count))
+            } remake: { change, present in
+                signed(contents.item(at: positions[change], replacing: present))
+            }
+            return (version, effects)
+        } catch {
+            guard edit.applied < positions.count else { throw error }
+            let line = contents.lines[positions[edit.applied]]
+            if edit.applied > 0 {
+                let differences = contents.differences(Array(effects.prefix(contents.lines.count { $0 < line })))
+                output.render(
+                    DirectoryResult(isChanged: true, differences: differences),
+                    text: differences.joined(separator: "\n"))
+            }
+            // A refusal of the directory says itself where the import stopped.
+            if !(error is Failure), !output.json {
+                Terminal.note(
+                    "the import stopped at line \(line) of \(file). The rows before it are imported, and the next ones "
+                        + "may be: import the file again")
+            }
+            throw error
         }
-    }
-
-    /// The JSON has the differences in its result instead.
-    private func show(_ differences: [String]) {
-        if !output.json { output.render(differences, text: differences.joined(separator: "\n")) }
     }
 }

@@ -99,13 +99,14 @@ final class Links: NodePart {
         markDirty(connection)
     }
 
-    /// Calls `respond`, and counts the bytes that it sends. If the connection has got `Limits.largeReplyBytes` in this
-    /// loop iteration already, this refuses the request instead.
+    /// Calls `respond`, and counts the bytes that it sends. If the connection has got `limit` such bytes in this loop
+    /// iteration already, this refuses the request instead. Does nothing if the connection has ended.
     func limitLargeReply<Failure>(
-        to reply: ReplyAddress, on connection: Connection, _ respond: () throws(Failure) -> Void
+        to reply: ReplyAddress, limit: Int = Limits.largeReplyBytes, _ respond: () throws(Failure) -> Void
     ) throws(Failure) {
+        guard let connection = connections[reply.connection] else { return }
         if connection.largeReplies.iteration != context.iteration { connection.largeReplies = (context.iteration, 0) }
-        guard connection.largeReplies.bytes < Limits.largeReplyBytes else {
+        guard connection.largeReplies.bytes < limit else {
             return refuse(reply, shard: .directory, .overloaded, leader: nil)
         }
         let before = connection.output.byteCount

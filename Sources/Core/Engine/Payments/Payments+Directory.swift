@@ -58,9 +58,13 @@ extension Payments {
     }
 
     func listDirectory(_ request: DirectoryListRequest, bytes: Int, _ reply: ReplyAddress, _ connection: Connection) {
+        // A gateway's members share one connection, and their payments wait for look-ups of merchants. So a look-up is
+        // not refused behind one large page. It may use the room that the largest page could have taken.
+        let isLookUp = request.maximumItems == 1 && request.subject != .wallets
+        let limit = Limits.largeReplyBytes + (isLookUp ? Limits.maximumFrameBytes : 0)
         readDirectory(bytes: bytes, reply, connection) { [links] ledger in
-            // One round of ReadIndex confirms thousands of requests, and each has passed this limit without a reply.
-            links.limitLargeReply(to: reply, on: connection) { links.send(ledger.list(request), to: reply) }
+            // The limit applies only now, because one round of ReadIndex may confirm thousands of requests.
+            links.limitLargeReply(to: reply, limit: limit) { links.send(ledger.list(request), to: reply) }
         }
     }
 

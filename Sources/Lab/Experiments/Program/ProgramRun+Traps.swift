@@ -158,7 +158,7 @@ extension ProgramRun {
     /// `nil` = a shard has not opened it in time.
     private func openNextDay(_ client: SuanpanClient) async throws -> BusinessDay? {
         let day = client.topology.calendar.day(at: Clocks.wall()).next
-        try await change([.calendar(CalendarOverrides(openedThrough: day))])
+        try await workspace.admin.changeCalendar { $0.openedThrough = day }
         for shard in client.clearingShards {
             guard try await waitUntil(for: .seconds(10), { try await client.testDay(of: shard) >= day }) else {
                 return nil

@@ -79,7 +79,7 @@ extension DirectoryFile {
                 let before = profile.read.map(Self.fields) ?? Self.profileColumns.map { ($0, Self.noValue) }
                 pairs += zip(before, Self.fields(profile.new))
             }
-            let fields = pairs.filter { $0 != $1 }
+            let fields = pairs.filter { !$0.text.utf8.elementsEqual($1.text.utf8) }
             text += fields.map { "\(key): \($0.column) \($0.text) → \($1.text)" }
             if !fields.isEmpty { changed += 1 }
             if case .participant(let one) = old, one.isInDefault { text.append("\(key): stays in default") }

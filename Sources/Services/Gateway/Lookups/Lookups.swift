@@ -22,12 +22,11 @@ final class Lookups: GatewayPart {
     /// Adds their messages to the lines. A message that does not fit its record counts as missing.
     func views(of lines: [PaymentNotification]) async throws -> [PaymentView] {
         var found = try await messages(of: lines)
-        var shops = [MerchantID: Merchant]()
-        for at in lines.indices where lines[at].payment.sourceLegID != nil {
-            guard let id = found[at]?.destination?.merchantID else { continue }
-            if shops[id] == nil { shops[id] = try await reader.merchant(id) }
-            found[at]?.checkMerchant(shops[id], paidBy: lines[at].payment)
+        let purchases = lines.indices.compactMap { at in
+            lines[at].payment.sourceLegID == nil ? nil : found[at]?.destination?.merchantID.map { (at: at, shop: $0) }
         }
+        let shops = purchases.isEmpty ? [:] : try await reader.merchants(Set(purchases.map(\.shop)))
+        for (at, id) in purchases { found[at]?.checkMerchant(shops[id], paidBy: lines[at].payment) }
         return lines.indices.map { PaymentView(lines[$0].payment, lines[$0].decision, message: found[$0]) }
     }
 

@@ -40,7 +40,7 @@ package struct ReplayedPosition: Hashable, Sendable {
     }
 }
 
-/// What clients can read of the directory, without the blocks. The lists have no order.
+/// What clients can read of the directory, without the blocks.
 package struct ReplayedDirectory: Sendable {
     package var version: DirectoryVersion
     package var participants: [Participant]
@@ -174,7 +174,7 @@ package final class LiveReplay {
         return model.permission(of: instructing, over: debtor).map { model.permissions.base[$0.row] }
     }
 
-    /// The directory after its last applied entry. O(items).
+    /// The directory after its last applied entry. This copies and sorts all items.
     package var directoryState: ReplayedDirectory { directory.state }
 
     /// The directory's version after its last change of a participant; `nil` = it has none, or has lost it.

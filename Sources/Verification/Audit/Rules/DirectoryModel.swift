@@ -58,14 +58,15 @@ final class DirectoryModel {
         self.findings = findings
     }
 
-    /// O(items).
+    /// Sorts all items.
     var state: ReplayedDirectory {
-        let records = current.values.compactMap { changes[$0] }
+        let records = current.values.sorted().compactMap { changes[$0] }
         return ReplayedDirectory(
             version: DirectoryVersion(version),
             participants: records.compactMap { if case .participant(let one) = $0 { one } else { nil } },
             permissions: records.compactMap { if case .permission(let one) = $0 { one } else { nil } },
-            merchants: Array(merchants.values), profiles: Array(profiles.values), overrides: calendar.overrides,
+            merchants: merchants.values.sorted { $0.id < $1.id },
+            profiles: profiles.values.sorted { $0.participant < $1.participant }, overrides: calendar.overrides,
             windows: windows.state, isResyncing: isResyncing)
     }
 

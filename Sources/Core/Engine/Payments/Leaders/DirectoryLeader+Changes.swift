@@ -31,7 +31,8 @@ extension DirectoryLeader {
             let conflicts = ledger.conflicts(in: change.conditions)
             guard conflicts.isEmpty else {
                 RareEvent.directoryConflict.happened()
-                turnDown(change.reply, conflicts)
+                // Each conflict brings the present item, which may be much longer than the one in the request.
+                links.limitLargeReply(to: change.reply) { turnDown(change.reply, conflicts) }
                 continue
             }
             // A change that changes nothing is logged too. Only its commit shows that this replica still leads, and so
