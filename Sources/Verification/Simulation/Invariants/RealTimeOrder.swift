@@ -10,7 +10,8 @@ struct LogSlot: Comparable {
     static func < (a: LogSlot, b: LogSlot) -> Bool { (a.index, a.slot) < (b.index, b.slot) }
 }
 
-/// Checks that each shard and the directory are linearizable, by the order in which clients send requests and get replies.
+/// Checks that each shard and the directory are linearizable, by the order in which clients send requests and get
+/// replies.
 struct RealTimeOrder: Invariant {
     static let rule =
         "if a payment was acknowledged before another one was sent, it comes first in the shard's log, and later "
@@ -117,8 +118,8 @@ struct RealTimeOrder: Invariant {
             if rest.prefix(size).elementsEqual(page.items), (rest.count > size) == (page.next != 0) { return nil }
         }
         return
-            "a page of \(read.request.subject) has version \(page.version) and \(page.items); the directory had no such "
-            + "page while the request was open, in versions \(states.map(\.version))"
+            "a page of \(read.request.subject) has version \(page.version) and \(page.items); the directory had no "
+            + "such page while the request was open, in versions \(states.map(\.version))"
     }
 
     /// A client got the directory's windows.
