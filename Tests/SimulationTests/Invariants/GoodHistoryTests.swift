@@ -8,11 +8,11 @@ import Testing
 @Suite("The checker, given a correct cluster")
 struct GoodHistoryTests {
     /// Nobody subscribes here, no window is cut off, no money is given back, no payment resumed, no stranger
-    /// answers, and no quorum is lost. Only a world judges the service.
+    /// answers, no two operators share a row, and no quorum is lost. Only a world judges the service.
     private static let unused = [
         "ServedDuringFaults", "NotifiedPayments", "EqualReports", "NetPositions", "ClosedWindows", "PrefundedOnly",
         "SettledOnce", "MoneyAtCentralBank", "OnlyPartiesLearn", "IdentifiersStay", "BlocksHold", "EqualSortedRuns",
-        "KeptEntries", "OneHistory", "RecoveryMakesNoMoney", "RecalledByPayer",
+        "KeptEntries", "OneHistory", "RecoveryMakesNoMoney", "NoLostUpdate", "RecalledByPayer",
         "RefundsWithinPayment", "PaidOnce", "BillPaidOnce",
     ]
 
