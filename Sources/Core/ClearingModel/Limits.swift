@@ -17,7 +17,8 @@ public enum Limits {
     /// that wait to be processed, and unread replies.
     public static let clientMemoryBytes = 256 << 20
     /// Bytes of cluster descriptions and directory pages that one connection gets in one loop iteration. Such replies
-    /// are large, and their requests small. Further requests get `overloaded`.
+    /// are large, and their requests small. Further requests get `overloaded`. Look-ups of one directory item are
+    /// refused only after `maximumFrameBytes` more.
     public static let largeReplyBytes = 64 << 10
     /// A client's frame must arrive completely within this time.
     public static let frameTime = MonotonicTime.Span.seconds(30)

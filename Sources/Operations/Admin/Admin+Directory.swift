@@ -88,6 +88,7 @@ extension SuanpanClient {
             version = reply.version
         }
         if let version { return version }
+        // There was nothing to send. Any page has the present version, and every certificate may list profiles.
         return try await send(DirectoryListRequest(.profiles, maximumItems: 1)).version
     }
 
