@@ -2,6 +2,23 @@
 .PHONY: help demo oversight build check test verify sim microbench lint fix golden docs release clean
 MAKEFLAGS += --no-print-directory
 
+# On another system the scripts may not even start, so make itself gives this advice. $(nothing) keeps a
+# backslash from joining two lines.
+define advice
+Suanpan runs only on Linux. This command runs it in Docker, and keeps the
+build for the next time, in the volume suanpan-build:
+
+docker run --rm --init --interactive --tty --workdir /suanpan \$(nothing)
+    --volume "$$PWD:/suanpan" --volume suanpan-build:/suanpan/.build \$(nothing)
+    swift:6.3-bookworm \$(nothing)
+    sh -c 'scripts/prerequisites.sh make:make && make $(or $(MAKECMDGOALS),demo)'
+
+endef
+ifneq ($(shell uname -s),Linux)
+$(info $(advice))
+$(error this system is $(shell uname -s))
+endif
+
 help: ## lists these targets
 	@awk -F ':.*## ' '/^[a-z]+:/ { printf "make %-11s %s\n", $$1, $$2 }' Makefile
 

@@ -46,7 +46,7 @@ let sources: [Target] = [
     coldLibrary("Support/Configuration", imports: "ClearingModel", "Text", "Yams"),
     coldLibrary("Support/Faults", imports: "ClearingModel", "Configuration", "Text", "Yams"),
     library("Support/CommandSupport", imports: "CPlatform", "Text"),
-    coldLibrary("Support/Files", imports: "CommandSupport", "SystemPackage"),
+    coldLibrary("Support/Files", imports: "CPlatform", "CommandSupport", "SystemPackage"),
 
     // Connections, and what every server process has: a log and an admin port.
     library("Network/TLS", imports: "COpenSSL", "ClearingModel", "Wire", "NIOCore", "NIOPosix"),
@@ -113,8 +113,8 @@ let sources: [Target] = [
         "Verification/simulator", imports: "CPlatform", "ClearingModel", "CommandSupport", "Simulation", "Text",
         "ArgumentParser"),
     program(
-        "Verification/microbench", imports: "CPlatform", "ClearingModel", "ClientCore", "Engine", "Ledger", "LogStore",
-        "Raft", "TLS", "Wire", "NIOCore"),
+        "Verification/microbench", imports: "CPlatform", "ClearingModel", "ClientCore", "CommandSupport", "Engine",
+        "Ledger", "LogStore", "Raft", "TLS", "Wire", "NIOCore"),
 
     // Local processes, load, simulated parties and experiments.
     coldLibrary(
@@ -171,7 +171,7 @@ let tests: [Target] = [
     test(
         "ClusterTests", imports: "COpenSSL", "ClearingModel", "Codes", "CommandSupport", "Engine", "Meters",
         "Node", "SuanpanClient", "TLS", "TestKit", "Text", "ToolTestKit", "Wire", "NIOCore", "Yams"),
-    test("CodesTests", imports: "ClearingModel", "Codes", "Text"),
+    test("CodesTests", imports: "ClearingModel", "Codes", "TestKit", "Text"),
     test(
         "CommandsTests", imports: "Admin", "ClearingModel", "ClientCore", "CommandSupport", "Commands", "Experiments",
         "Faults", "Settlement", "SuanpanClient", "Text", "Workload", "Workspace", "ArgumentParser"),
@@ -185,7 +185,7 @@ let tests: [Target] = [
         "Growth", "Ledger", "LogStore", "LogTestKit", "Meters", "Raft", "TestKit", "Wire"),
     test(
         "ExperimentsTests", imports: "Admin", "Audit", "ClearingModel", "CommandSupport", "Configuration",
-        "Experiments", "Faults", "Reports", "Settlement", "TestKit", "Text", "ToolTestKit", "Wire", "Workload",
+        "Experiments", "Faults", "Files", "Reports", "Settlement", "TestKit", "Text", "ToolTestKit", "Wire", "Workload",
         "Workspace"),
     test(
         "FXTests", imports: "ClearingModel", "ClientCore", "FX", "GatewayStore", "Ledger", "SQL", "TestKit", "Text",
@@ -218,7 +218,7 @@ let tests: [Target] = [
         "FileFormats", "Files", "Supervisor", "TLS", "Text", "ToolTestKit", "Wire", "Workspace"),
     test(
         "OversightTests", imports: "ArchiveRows", "ClearingModel", "ClientCore", "CommandSupport", "Oversight",
-        "Settlement", "Text", "ToolTestKit", "Wire"),
+        "Settlement", "TestKit", "Text", "ToolTestKit", "Wire"),
     test("ProductsTests", imports: "ClearingModel", "Codes", "Products"),
     test("RaftTests", isOptimised: true, resources: [.copy("Scripts")], imports: "ClearingModel", "Raft", "Wire"),
     test("SanitizerTests", isOptimised: true),
@@ -230,7 +230,7 @@ let tests: [Target] = [
         "LogStore", "LogTestKit", "Raft", "Simulation", "TestKit", "Wire"),
     test("SourceTreeTests"),
     test("TLSTests", imports: "COpenSSL", "ClearingModel", "TLS", "Wire", "NIOCore", "NIOEmbedded", "NIOPosix"),
-    test("TextTests", imports: "ClearingModel", "Text"),
+    test("TextTests", imports: "ClearingModel", "TestKit", "Text"),
     test("WireTests", imports: "CChecksum", "ClearingModel", "Wire"),
     test(
         "WorkloadTests", imports: "ClearingModel", "ClientCore", "CommandSupport", "SimulatedBanks", "SuanpanClient",
@@ -284,10 +284,14 @@ if Context.environment["SUANPAN_BUILD"] == "fuzz" {
 }
 
 // The annotations call ThreadSanitizer, so no other build can link them.
-if Context.environment["SUANPAN_BUILD"] == "tsan" {
-    package.targets.append(
-        .target(name: module("CMutexAnnotations"), path: "Tests/CMutexAnnotations", publicHeadersPath: "."))
-    for target in package.targets where target.isTest { target.dependencies.append(dependency("CMutexAnnotations")) }
+if Context.environment["SUANPAN_BUILD"] == "tsan" { linkIntoTests("CMutexAnnotations") }
+
+// This is a plain `swift test`, without our runner.
+if Context.environment["SUANPAN_BUILD"] == nil { linkIntoTests("CPlainTestRun") }
+
+@MainActor func linkIntoTests(_ folder: String) {
+    package.targets.append(.target(name: module(folder), path: "Tests/\(folder)", publicHeadersPath: "."))
+    for target in package.targets where target.isTest { target.dependencies.append(dependency(folder)) }
 }
 
 // SwiftPM rebuilds a target only if a direct dependency has changed. So each target also depends on what its
@@ -336,9 +340,10 @@ func dependency(_ name: String) -> Target.Dependency {
     return packages[name].map { .product(name: name, package: $0) } ?? .target(name: module(name))
 }
 
+/// Warnings are no errors here, because a newer compiler or library brings new ones. CI fails on them, with
+/// scripts/check-warnings.py.
 func settings(isOptimised: Bool) -> [SwiftSetting] {
-    let fast = ["-Onone", "-no-emit-module-separately-wmo"]
-    return [.treatAllWarnings(as: .error)] + (isOptimised ? [] : [.unsafeFlags(fast, .when(configuration: .release))])
+    isOptimised ? [] : [.unsafeFlags(["-Onone", "-no-emit-module-separately-wmo"], .when(configuration: .release))]
 }
 
 func library(_ path: String, imports: String...) -> Target {

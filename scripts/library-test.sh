@@ -4,4 +4,4 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 scripts/prerequisites.sh
-exec swift run --package-path Tests/Consumer --scratch-path "$PWD/.build/consumer" Client
+exec swift run --build-system native --package-path Tests/Consumer --scratch-path "$PWD/.build/consumer" Client

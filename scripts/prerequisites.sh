@@ -6,7 +6,7 @@ set -euo pipefail
 say() { printf 'suanpan: %s\n' "$*" >&2; }
 fail() { say "$*"; exit 1; }
 
-[ "$(uname -s)" = Linux ] || fail "Suanpan runs on Linux; this is $(uname -s)."
+[ "$(uname -s)" = Linux ] || fail "Suanpan runs only on Linux. 'make' prints a command that runs it in Docker."
 
 # Look for the files and commands, not for the packages. So an OpenSSL from another source is also found.
 missing=()

@@ -35,12 +35,16 @@ export SUANPAN_BUILD SUANPAN_COMMIT
 
 # Runs `swift build` for the chosen kind of build. The arguments are further options.
 build() {
-    local command=(swift build --scratch-path "$scratch" --configuration "$configuration")
+    # The scripts know the folders and products of this build system. It is no longer the default in Swift 6.4.
+    local command=(swift build --build-system native --scratch-path "$scratch" --configuration "$configuration")
     case $SUANPAN_BUILD in
         quick)
-            install_quick_compiler
+            # The stand-in depends on how SwiftPM calls the compiler, so only the tested versions of Swift get it.
             # Whoever has chosen a compiler with SWIFT_EXEC keeps it.
-            command=(env "SWIFT_EXEC=${SWIFT_EXEC:-$PWD/.build/toolchain/bin/swiftc}" "${command[@]}")
+            if [[ -z ${SWIFT_EXEC:-} && $(swift --version 2>/dev/null) =~ Swift\ version\ 6\.[23][.\ ] ]]; then
+                install_quick_compiler
+                command=(env "SWIFT_EXEC=$PWD/.build/toolchain/bin/swiftc" "${command[@]}")
+            fi
             ;;
         asan)
             # The sanitizer cannot see a view that overruns inside its allocation, so unsafe buffers check their bounds

@@ -9,7 +9,7 @@ cd "$(dirname "$0")/.."
 
 slices=(
     base nodes payments examples timed simulation sanitizers chaos integration gateway fuzz conformance oversight
-    monitoring site upgrade library machines release
+    monitoring site upgrade library machines release unstable
 )
 
 # The tests with real processes, as patterns for their ids. `nodes` has all that no other slice has.
@@ -35,6 +35,9 @@ run_slice() {
             step 'simulated worlds' scripts/sim.sh --from "$(first_seed)" --count 100
             step microbenchmarks scripts/microbench.sh
             step 'three scenarios' scripts/chaos.sh leader-killed-under-load city-power-loss-at-peak kills-at-peak
+            step 'the build scripts' Tests/Judges/build-test.sh
+            # The steps above have compiled every module.
+            step 'no warning of the compiler' scripts/check-warnings.py
             ;;
         simulation)
             step 'tests of the simulator' scripts/swift.sh test Simulation
@@ -86,6 +89,7 @@ run_slice() {
             step 'package and demo in a bare Debian' scripts/release-test.sh
             step 'the image in Podman' scripts/image-test.sh
             ;;
+        unstable) step 'demo and tests in a bare Debian unstable' scripts/unstable-test.sh ;;
     esac
 }
 

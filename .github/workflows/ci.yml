@@ -31,7 +31,7 @@ jobs:
       matrix:
         slice: ${{ fromJSON(needs.slices.outputs.names) }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 90
     container:
       # Debian 12, because scripts/prerequisites.sh installs Debian's packages: Chromium, Prometheus, Valgrind.
       image: swift:6.3-bookworm
@@ -42,6 +42,27 @@ jobs:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
-      - name: Install make
-        run: apt-get update && apt-get install -y --no-install-recommends make
+      - run: scripts/prerequisites.sh make:make
       - run: make verify SLICE=${{ matrix.slice }}
+
+  # The README's two commands, as a user runs them: on the oldest and the newest Swift, and on arm64.
+  user:
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { runner: ubuntu-24.04, image: "swift:6.2" }
+          - { runner: ubuntu-24.04, image: "swift:latest" }
+          - { runner: ubuntu-24.04-arm, image: "swift:6.3-bookworm" }
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 90
+    container:
+      image: ${{ matrix.image }}
+      options: --init
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - run: scripts/prerequisites.sh make:make
+      - run: make demo
+      - run: make test

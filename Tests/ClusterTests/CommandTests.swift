@@ -1,8 +1,10 @@
 import Foundation
+import SuanpanTestKit
 import SuanpanToolTestKit
 import Testing
 
 /// What the commands say without a cluster: to people who mistype, to scripts and to shells.
+@Suite(.needsCluster)
 struct CommandTests {
     private func run(_ arguments: [String]) throws -> Outcome { try Outcome(of: [LocalCluster.binary()] + arguments) }
 

@@ -1,7 +1,9 @@
 import Foundation
+import SuanpanTestKit
 import Testing
 
 /// tmux shows what a person sees of the demo. `ExperimentExampleTests` runs it without a terminal.
+@Suite(.needsCluster)
 struct DemoTerminalTests {
     @Test func oneScreenThatEndsWithASummary() throws {
         let window = try DemoWindow(environment: "", flags: "--keep")

@@ -1,11 +1,12 @@
 import Foundation
+import SuanpanTestKit
 import Testing
 
 /// Runs every example of the help, the README and the tutorial as it is printed.
 ///
 /// To save time, the examples of many commands share one default cluster. The tests run one at a time, because the
 /// console has a fixed port.
-@Suite(.serialized)
+@Suite(.serialized, .needsCluster)
 struct ExampleTests {
     /// The commands that change the nodes. Their examples have a cluster of their own.
     private static let groups = ["cluster", "fault", "admin"]

@@ -1,7 +1,9 @@
+import SuanpanTestKit
 import Testing
 
 /// Runs the examples of the commands that start clusters of their own. They take as long as all other examples, and a
 /// separate file lets them run beside `ExampleTests`.
+@Suite(.needsCluster)
 struct ExperimentExampleTests {
     static let commands = ["demo", "chaos", "bench", "plan"]
 

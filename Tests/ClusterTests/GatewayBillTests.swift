@@ -2,9 +2,11 @@ import Foundation
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanCodes
+import SuanpanTestKit
 import Testing
 
 /// Acquirer 3002, wallet 1 and the payer's bank 3001 each have only their own certificate, and HTTPS.
+@Suite(.needsCluster)
 struct GatewayBillTests {
     @Test func aBillIsPaidOnceAsRegisteredOrClosed() async throws {
         let cluster = try LocalCluster.up(nodes: 3, shards: 2, gateways: 2)

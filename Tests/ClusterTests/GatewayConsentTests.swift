@@ -1,7 +1,9 @@
 import Foundation
+import SuanpanTestKit
 import Testing
 
 /// No money moves that its owner did not agree to.
+@Suite(.needsCluster)
 struct GatewayConsentTests {
     private let day = Payment(sequence: 1).id.day.compactText
 

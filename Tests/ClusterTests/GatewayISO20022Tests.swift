@@ -1,8 +1,10 @@
 import Foundation
+import SuanpanTestKit
 import SuanpanToolTestKit
 import Testing
 
 /// Banks that speak ISO 20022, with curl. xmllint reads the replies, and Tests/Judges/conformance.sh validates them.
+@Suite(.needsCluster)
 struct GatewayISO20022Tests {
     @Test func anXMLBankAndAJSONBankPayEachOther() throws {
         let cluster = try LocalCluster.up(nodes: 1, shards: 2, gateways: 1, "--replicas", "1")

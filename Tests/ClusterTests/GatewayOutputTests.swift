@@ -1,9 +1,11 @@
 import Foundation
+import SuanpanTestKit
 import SuanpanText
 import SuanpanToolTestKit
 import Testing
 
 /// Every credit can be posted from each output of the gateway.
+@Suite(.needsCluster)
 struct GatewayOutputTests {
     /// A value, and where JSON, CSV, the camt messages and the pacs message have it.
     private typealias Place = (value: String, json: String, csv: String, camt: String, pacs: String)

@@ -1,8 +1,10 @@
 import Foundation
+import SuanpanTestKit
 import SuanpanToolTestKit
 import Testing
 
 /// The references of ISO 20022 in a full message, against a real clock.
+@Suite(.needsCluster)
 struct GatewayReferenceTests {
     /// The creditor has the usual response timeout of one second.
     @Test func aThousandTransactionsAreApproved() throws {

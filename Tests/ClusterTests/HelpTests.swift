@@ -1,7 +1,9 @@
 import Foundation
+import SuanpanTestKit
 import Testing
 
 /// The rules that the help of every command follows. `ExampleTests` runs its examples.
+@Suite(.needsCluster)
 struct HelpTests {
     private let root: CommandHelp
 

@@ -3,6 +3,7 @@ import SuanpanTestKit
 import Testing
 
 /// Commands refuse wrong options and files before they do anything. These tests start no cluster.
+@Suite(.needsCluster)
 struct OptionTests {
     private let place = TemporaryDirectory()
     /// A workspace that does not exist.

@@ -1,9 +1,10 @@
 import Foundation
+import SuanpanTestKit
 import Testing
 
 /// Clusters of real processes on real disks that need the machine for themselves, most of them because their speed is
 /// measured. One test runs at a time.
-@Suite(.serialized)
+@Suite(.serialized, .needsCluster)
 struct TimedProcesses {
     /// Lets the disk finish the writes of the build, and the deletions of the previous test. Otherwise the kernel does
     /// that during this test. It can delay the syncs of all nodes by 300 ms, which the test would measure.
@@ -12,6 +13,7 @@ struct TimedProcesses {
 
 /// Clusters of real processes on real disks, with injected faults. As many tests run at a time as the machine has
 /// cores.
+@Suite(.needsCluster)
 struct RealProcesses {
     @Test func aPaymentFromStartToEnd() throws {
         let cluster = try LocalCluster.up(nodes: 3, shards: 4)

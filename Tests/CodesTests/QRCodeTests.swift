@@ -1,6 +1,7 @@
 import Foundation
 import SuanpanClearingModel
 import SuanpanCodes
+import SuanpanTestKit
 import Testing
 
 struct QRCodeTests {
@@ -28,13 +29,13 @@ struct QRCodeTests {
         return String(decoding: output.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)
     }
 
-    @Test(arguments: ["1", "杭州 QR Code Symbol", String(repeating: "0123456789", count: 56)])
+    @Test(.needsZBar, arguments: ["1", "杭州 QR Code Symbol", String(repeating: "0123456789", count: 56)])
     func aScannerReadsIt(text: String) throws {
         #expect(try scan(try #require(QRCode(text))) == text)
     }
 
     /// The modules are taken from what a user gets: the SVG, and the picture in a terminal.
-    @Test func aScannerReadsBothPicturesOfABill() throws {
+    @Test(.needsZBar) func aScannerReadsBothPicturesOfABill() throws {
         let shop = Merchant(
             id: MerchantID(5_002), acquirer: ParticipantID(2), account: 9, category: 5_462, name: "老王面包店", city: "杭州")
         let bill = MerchantCode(

@@ -238,7 +238,7 @@ private struct Parties {
             let body = #"{"id": "\#(id)", "amount": "1", "currency": "CNY", "creditor": {"participant": \#(payee)}}"#
             return try outsider.put("/v1/messages/\(id)/\(Digest(of: Array(body.utf8)))", body).status
         }
-        #expect(try [put(to: 21), put(to: 22)] == [200, 403])
+        #expect(try [21, 22].map(put) == [200, 403])
     }
 
     func booksArePrivate() throws {

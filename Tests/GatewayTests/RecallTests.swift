@@ -2,6 +2,7 @@ import Foundation
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanDigests
+import SuanpanTestKit
 import SuanpanToolTestKit
 import Testing
 
@@ -88,7 +89,7 @@ struct RecallTests {
         #expect(try payer.get("/v1/events?last=3").body.contains(#""type":"debit""#))
     }
 
-    @Test func aNoticeWhoseMessageIsMissingIsAnEventWithinAQuota() async throws {
+    @Test(.needsXMLLint) func aNoticeWhoseMessageIsMissingIsAnEventWithinAQuota() async throws {
         let network = try TestNetwork(shards: 1)
         defer { network.end() }
         let (payer, payee) = try (network.gateway(as: 18), network.gateway(as: 3002))
@@ -121,7 +122,7 @@ struct RecallTests {
         #expect(try payee.get("/v1/events?last=2").body.contains(payer.id("2000")))
     }
 
-    @Test func aBankRecallsAndRefusesInISO20022() throws {
+    @Test(.needsXMLLint) func aBankRecallsAndRefusesInISO20022() throws {
         let network = try TestNetwork()
         defer { network.end() }
         let (payer, payee) = try (

@@ -119,6 +119,17 @@ struct ReadingTests {
         }
     }
 
+    @Test func onlyTheNamespacesInScopeCountTowardsTheirLimit() throws {
+        func tag(declaring count: Int, of prefix: String) -> String {
+            "<a" + (0..<count).map { " xmlns:\(prefix)\($0)='urn:\($0)'" }.joined() + ">"
+        }
+        let outer = tag(declaring: 100, of: "p")
+        let siblings = String(repeating: tag(declaring: 28, of: "q") + "</a>", count: 10)
+        #expect(throws: Never.self) { try XMLElement(reading: Array((outer + siblings + "</a>").utf8)) }
+        let tooMany = outer + tag(declaring: 29, of: "q") + "</a></a>"
+        #expect(refusal(tooMany.utf8)?.detail == "the namespaces are too many, or too long")
+    }
+
     @Test func authorisationResponses() throws {
         func response(_ status: String, _ reason: String = "NARR") throws -> StatusEnquiry.Response? {
             let text = pacs002("<TxSts>\(status)</TxSts><StsRsnInf><Rsn><Cd>\(reason)</Cd></Rsn></StsRsnInf>")

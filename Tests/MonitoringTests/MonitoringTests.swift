@@ -28,15 +28,12 @@ struct MonitoringTests {
     }
 
     @Test func queriesUseOnlyMetricsThatNodesExport() {
-        let metrics = Set(
-            (Metric.all + Metric.gateway + Metric.cardLink + Metric.backup + Metric.export).flatMap(\.samples)
-        )
-        .union(Self.alerts.matches(of: /record: (\S+)/).map { String($0.1) })
+        let exported: [Metric] = Metric.all + Metric.gateway + Metric.cardLink + Metric.backup + Metric.export
+        let metrics = Set(exported.flatMap(\.samples))
+            .union(Self.alerts.matches(of: /record: (\S+)/).map { String($0.1) })
         // Prometheus adds the labels of its targets and of its alerts.
-        let labels = Set(
-            (Metric.all + Metric.gateway + Metric.cardLink + Metric.backup + Metric.export).flatMap(\.labels) + [
-                "cluster", "node", "gateway", "service", "alertname", "alertstate", "severity",
-            ])
+        let labels = Set(exported.flatMap(\.labels))
+            .union(["cluster", "node", "gateway", "service", "alertname", "alertstate", "severity"])
         for file in [Self.alerts, Self.dashboard] {
             let queried = Set(file.matches(of: /[a-z:]*suanpan_[a-z_:]+/).map { String($0.0) })
             #expect(queried.count > 10 && queried.isSubset(of: metrics), "unknown: \(queried.subtracting(metrics))")

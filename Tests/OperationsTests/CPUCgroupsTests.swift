@@ -25,7 +25,7 @@ struct CPUCgroupsTests {
     @Test func aShareThatCannotBe() {
         for cpus in [0, -0.5, 0.19, 2.01, Double.infinity, Double.nan] {
             let error = #expect(throws: Failure.self) { try CPUQuota(cpus: cpus, cores: 2) }
-            #expect(error?.code == .usage && error?.description.contains("--cpus \(cpus): give 0.2 to 2,") == true)
+            #expect(error?.code == .usage && error?.description.contains("--cpus \(cpus): give 0.2 to 2 cores") == true)
         }
     }
 

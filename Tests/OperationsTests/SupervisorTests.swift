@@ -45,7 +45,7 @@ import Testing
     @Test func anotherCommandEndsTheSupervisor() async throws {
         let error = await #expect(throws: Failure.self) {
             try await cluster.run { _ in
-                Task { try await SupervisorClient(workspace).down() }
+                Task { try? await SupervisorClient(workspace).down() }
                 try await Task.sleep(for: .seconds(60))
             }
         }

@@ -8,6 +8,7 @@ import SuanpanToolTestKit
 import SuanpanWire
 import Testing
 
+@Suite(.needsDuckDB)
 struct ArchiveTests {
     static let day = BusinessDay(year: 2026, month: 11, day: 23)!
 

@@ -52,6 +52,7 @@ private final class Desk {
     }
 }
 
+@Suite(.needsDuckDB)
 struct CaseTests {
     @Test func aCaseHasAllDaysAndOpensAgainOnlyForANewPayment() async throws {
         try await withArchiveFolder { folder in

@@ -13,6 +13,7 @@ extension Report {
     fileprivate func lines(_ name: String) -> [String] { self[name].rows.map { $0.joined(separator: ",") } }
 }
 
+@Suite(.needsDuckDB)
 struct ReportTests {
     @Test func countsRecoveriesAsTheModelDoes() async throws {
         var (random, transfers) = (SeededRandom(seed: 3), Transfers())

@@ -172,7 +172,7 @@ private let oddRows = Rule(
         UNION ALL SELECT NULL, NULL, NULL, NULL, NULL, NULL
         """)
 
-@Suite(.serialized)
+@Suite(.serialized, .needsDuckDB)
 struct RuleTests {
     @Test func eachRuleFindsItsPatternAndNoNearMiss() async throws {
         let expected = [

@@ -3,7 +3,13 @@ import SuanpanArchiveRows
 import SuanpanClearingModel
 import SuanpanClientCore
 import SuanpanOversight
+import SuanpanTestKit
 import SuanpanWire
+import Testing
+
+extension Trait where Self == ConditionTrait {
+    static var needsDuckDB: Self { needs((try? DuckDB()) != nil, "needs DuckDB: run 'scripts/duckdb.sh'") }
+}
 
 extension PaymentNotification {
     /// - Parameter second: the ledger time, from midnight UTC of the id's business day.

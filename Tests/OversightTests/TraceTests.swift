@@ -66,6 +66,7 @@ extension Trace {
     }
 }
 
+@Suite(.needsDuckDB)
 struct TraceTests {
     /// The model goes through all payments in the order of time, and knows no hops. With six accounts, the money comes
     /// back and meets itself all the time.

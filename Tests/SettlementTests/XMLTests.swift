@@ -1,14 +1,13 @@
 import Foundation
 import SuanpanISO20022
+import SuanpanTestKit
 import Testing
-
-let hasXMLLint = FileManager.default.isExecutableFile(atPath: "/usr/bin/xmllint")
 
 /// What xmllint prints about a document; `nil` = it refuses the document.
 func xmllint(_ document: String, _ arguments: [String]) throws -> String? {
     let (lint, input, output) = (Process(), Pipe(), Pipe())
-    lint.executableURL = URL(fileURLWithPath: "/usr/bin/xmllint")
-    lint.arguments = arguments + ["-"]
+    lint.executableURL = URL(fileURLWithPath: "/usr/bin/env")
+    lint.arguments = ["xmllint"] + arguments + ["-"]
     lint.standardInput = input
     lint.standardOutput = output
     lint.standardError = FileHandle.nullDevice
@@ -21,13 +20,13 @@ func xmllint(_ document: String, _ arguments: [String]) throws -> String? {
 }
 
 struct XMLTests {
-    @Test(.enabled(if: hasXMLLint)) func xmllintHasTheSameCanonicalForm() throws {
+    @Test(.needsXMLLint) func xmllintHasTheSameCanonicalForm() throws {
         let text = "<p:a xmlns:p='urn:p' xmlns:q='urn:q' z='&#9;' q:y='1'> <q:b xml:lang='de'>&#13;&lt;</q:b><c/></p:a>"
         let canonical = try #require(XMLElement(reading: Array(text.utf8)).canonical)
         #expect(try xmllint(canonical, ["--exc-c14n"]) == canonical)
     }
 
-    @Test(.enabled(if: hasXMLLint)) func everyTextComesBack() throws {
+    @Test(.needsXMLLint) func everyTextComesBack() throws {
         let text = "<Müller & 杭州> \"&amp;\" ]]> '\t\r\n."
         let element = XMLElement(
             "a", [XMLElement("b", text, attributes: ["c": text]), XMLElement("d", "x\u{0}\u{1}y")])

@@ -1,7 +1,8 @@
 import SuanpanSimulation
+import SuanpanTestKit
 import Testing
 
-@Suite("A simulated world")
+@Suite("A simulated world", .needsSimulator)
 struct DeterminismTests {
     @Test("is the same, byte for byte, in two processes", arguments: WorldProfile.allCases)
     func sameHash(profile: WorldProfile) throws {

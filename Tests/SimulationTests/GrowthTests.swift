@@ -1,8 +1,9 @@
 import SuanpanClearingModel
 import SuanpanSimulation
+import SuanpanTestKit
 import Testing
 
-@Suite("A simulated cluster whose nodes come and go")
+@Suite("A simulated cluster whose nodes come and go", .needsSimulator)
 struct GrowthTests {
     private func run(
         _ faults: [PlannedFault], seed: UInt64 = 1, seconds: Int = 8,

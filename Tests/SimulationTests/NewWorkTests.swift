@@ -1,8 +1,9 @@
 import SuanpanClearingModel
 import SuanpanSimulation
+import SuanpanTestKit
 import Testing
 
-@Suite("New work in the liveness phase")
+@Suite("New work in the liveness phase", .needsSimulator)
 struct NewWorkTests {
     private func decision(_ shard: UInt16, _ outcome: Outcome) -> Decision {
         Decision(

@@ -1,7 +1,8 @@
 import SuanpanSimulation
+import SuanpanTestKit
 import Testing
 
-@Suite("Drawn and scripted worlds:")
+@Suite("Drawn and scripted worlds:", .needsSimulator)
 struct ProfileTests {
     @Test("neighbouring seeds and similar names give different values")
     func hashes() {

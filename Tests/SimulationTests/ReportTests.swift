@@ -1,8 +1,9 @@
 import Foundation
 import SuanpanSimulation
+import SuanpanTestKit
 import Testing
 
-@Suite("A simulation that fails")
+@Suite("A simulation that fails", .needsSimulator)
 struct ReportTests {
     private let world = ["--failing"]
 
@@ -20,7 +21,9 @@ struct ReportTests {
         #expect(events.allSatisfy { $0.contains(" node ") })
     }
 
-    @Test("says which rule, with which parameters, after which events, and how to repeat it; in a sweep too")
+    @Test(
+        "says which rule, with which parameters, after which events, and how to repeat it; in a sweep too",
+        .needsSimulator)
     func report() throws {
         let sweep = try Simulator().run(world + ["--count", "3", "--stop-at-first", "--workers", "1"])
         try expectReport(sweep, repeatedBy: world + ["--seed", "1"])

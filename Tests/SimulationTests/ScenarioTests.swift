@@ -1,12 +1,13 @@
 import SuanpanClearingModel
 import SuanpanSimulation
+import SuanpanTestKit
 import Testing
 
 /// What broke others, each as a world with the faults that did it.
 ///
 /// Besides that no invariant is violated each asserts, by the world's own lines, that what broke others did happen.
 /// `RareEvent`s are no proof here: they are counted per process, over all tests.
-@Suite("What broke others does not break a simulated cluster:")
+@Suite("What broke others does not break a simulated cluster:", .needsSimulator)
 struct ScenarioTests {
     /// A fault at a second of the safety phase, of a node counted from 1.
     private struct Fault {

@@ -1,9 +1,10 @@
 import SuanpanClearingModel
 import SuanpanClientCore
 import SuanpanSimulation
+import SuanpanTestKit
 import Testing
 
-@Suite("A simulated cluster with a central bank")
+@Suite("A simulated cluster with a central bank", .needsSimulator)
 struct SettlementTests {
     private func run(_ parameters: WorldParameters) -> Story {
         var parameters = parameters

@@ -22,7 +22,8 @@ struct Simulator {
 
     init() throws {
         guard let path = ProcessInfo.processInfo.environment["SUANPAN_SIMULATOR"] else {
-            throw Failure(description: "SUANPAN_SIMULATOR is not set: run the tests with 'make test'")
+            throw Failure(
+                description: "SUANPAN_SIMULATOR is not set: run the tests with 'make verify SLICE=simulation'")
         }
         program = URL(fileURLWithPath: path)
     }

@@ -41,8 +41,8 @@ struct LayerTests {
         let difference = Set(all).symmetricDifference(targets.map(\.folder))
         #expect(
             difference.subtracting([
-                "Tests/CMutexAnnotations", "Tests/Consumer", "Tests/Fixtures", "Tests/Fuzzer", "Tests/Golden",
-                "Tests/Judges", "Tests/Mutations", "Tests/NextVersion",
+                "Tests/CMutexAnnotations", "Tests/CPlainTestRun", "Tests/Consumer", "Tests/Fixtures", "Tests/Fuzzer",
+                "Tests/Golden", "Tests/Judges", "Tests/Mutations", "Tests/NextVersion",
             ]) == [])
     }
 

@@ -163,18 +163,19 @@ enum OldTLS {
     static let clientHello: [UInt8] = record(
         handshake(
             type: 1,
-            [3, 3] + [UInt8](repeating: 7, count: 32) + [0]  // version, random, no session
-                + [0, 4, 0xC0, 0x2B, 0xC0, 0x2F]  // two ECDHE suites with AES-128-GCM
-                + [1, 0]  // no compression
-                + [0, 8 + 8]  // extensions: groups and signature algorithms, no supported_versions
-                + [0, 10, 0, 4, 0, 2, 0, 23]
-                + [0, 13, 0, 4, 0, 2, 4, 3]))
+            [3, 3], [UInt8](repeating: 7, count: 32), [0],  // version, random, no session
+            [0, 4, 0xC0, 0x2B, 0xC0, 0x2F],  // two ECDHE suites with AES-128-GCM
+            [1, 0],  // no compression
+            [0, 16],  // extensions: groups and signature algorithms, no supported_versions
+            [0, 10, 0, 4, 0, 2, 0, 23],
+            [0, 13, 0, 4, 0, 2, 4, 3]))
 
     static let serverHello: [UInt8] = record(
-        handshake(type: 2, [3, 3] + [UInt8](repeating: 9, count: 32) + [0] + [0xC0, 0x2B] + [0]))
+        handshake(type: 2, [3, 3], [UInt8](repeating: 9, count: 32), [0], [0xC0, 0x2B], [0]))
 
-    private static func handshake(type: UInt8, _ body: [UInt8]) -> [UInt8] {
-        [type, 0, UInt8(body.count >> 8), UInt8(body.count & 0xFF)] + body
+    private static func handshake(type: UInt8, _ fields: [UInt8]...) -> [UInt8] {
+        let body = Array(fields.joined())
+        return [type, 0, UInt8(body.count >> 8), UInt8(body.count & 0xFF)] + body
     }
 
     private static func record(_ message: [UInt8]) -> [UInt8] {

@@ -1,5 +1,6 @@
 import Foundation
 import SuanpanClearingModel
+import SuanpanTestKit
 import SuanpanText
 import Testing
 
@@ -25,7 +26,7 @@ struct CSVFileTests {
         return try JSONDecoder().decode(Value.self, from: output.fileHandleForReading.readDataToEndOfFile())
     }
 
-    @Test func everyDialectAndEncoding() throws {
+    @Test(.needsPython) func everyDialectAndEncoding() throws {
         let rows = [
             ["id", "name", "text"], ["1", "老王面包店", "杭州, \"西湖\";\t|"], ["2", "Café Zoë", "a\r\nb\rc\nd"],
             ["3", "张婷 王喆 𠮷", ""],
@@ -49,7 +50,7 @@ struct CSVFileTests {
         for (name, bytes) in files { #expect(read(bytes) == rows, "\(name)") }
     }
 
-    @Test func otherEncodingsDoNotBecomeWrongNames() throws {
+    @Test(.needsPython) func otherEncodingsDoNotBecomeWrongNames() throws {
         let names = [
             ["latin-1", "Café Zoë"], ["latin-1", "Müller"], ["latin-1", "Grüße"], ["latin-1", "CONCEIÇÃO"],
             ["latin-1", "Conceição"], ["cp1252", "O’Brien"], ["big5", "老王麵包店"], ["big5", "陳大文"],
@@ -106,7 +107,7 @@ struct CSVFileTests {
         (0..<random.below(count + 1)).map { _ in Self.pieces.randomElement(using: &random)! }.joined()
     }
 
-    @Test func whatWeWriteComesBackAndPythonReadsItToo() throws {
+    @Test(.needsPython) func whatWeWriteComesBackAndPythonReadsItToo() throws {
         var random = SeededRandom(seed: 1)
         let rows = (0..<1_000).map { _ in (0..<3).map { _ in randomText(upTo: 4, &random) } + ["x"] }
         var file = CSVWriter(["a", "b", "c", "d"], forSpreadsheet: true)
@@ -127,7 +128,7 @@ struct CSVFileTests {
     }
 
     /// Python's reader is the model. It does not trim fields, so these texts have no spaces.
-    @Test func randomTextsAreReadAsPythonReadsThem() throws {
+    @Test(.needsPython) func randomTextsAreReadAsPythonReadsThem() throws {
         var random = SeededRandom(seed: 2)
         let pieces = ["a", "b", "\"", "\"", ",", ",", "\r", "\n", ";", "杭"]
         let texts = (0..<2_000).map { _ in

@@ -41,7 +41,7 @@ package enum Program {
         signal(SIGPIPE, SIG_IGN)
         // Sharing the command is safe: from here on, only the task uses it.
         nonisolated(unsafe) var command = command
-        Task {
+        Task { @Sendable in
             do {
                 try await command.run()
                 end(ExitStatus.ok)

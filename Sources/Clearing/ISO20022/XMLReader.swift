@@ -29,8 +29,9 @@ private final class XMLReader {
     private static let limits = (depth: 40, elements: 200_000, namespaces: 128)
 
     private var parser: xmlParserCtxtPtr!
-    /// The elements that have begun and not ended, each with its namespace.
-    private var open: [(element: XMLElement, namespace: String)] = []
+    /// The elements that have begun and not ended, each with its namespace, and the number of namespace declarations
+    /// that it and its ancestors have. libxml2 may search all of those for each prefix.
+    private var open: [(element: XMLElement, namespace: String, declarations: Int)] = []
     private var root: XMLElement?
     private var count = 0
     private var failure: MessageError?
@@ -70,9 +71,9 @@ private final class XMLReader {
             guard let error = error?.pointee, error.level != XML_ERR_WARNING else { return }
             XMLReader.of(reader).fail("the XML is not well-formed (error \(error.code) of libxml2)")
         }
-        handler.startElementNs = { reader, name, _, namespace, _, _, count, _, attributes in
+        handler.startElementNs = { reader, name, _, namespace, declared, _, count, _, attributes in
             XMLReader.of(reader).begin(
-                String(cString: name!), in: namespace.map { String(cString: $0) } ?? "",
+                String(cString: name!), in: namespace.map { String(cString: $0) } ?? "", declaring: Int(declared),
                 attributes: UnsafeBufferPointer(start: attributes, count: Int(count) * 5))
         }
         handler.endElementNs = { reader, _, _, _ in XMLReader.of(reader).end() }
@@ -87,12 +88,16 @@ private final class XMLReader {
     }
 
     /// - Parameter attributes: five pointers for each: name, prefix, namespace, and start and end of the value.
-    private func begin(_ name: String, in namespace: String, attributes: UnsafeBufferPointer<UnsafePointer<xmlChar>?>) {
+    private func begin(
+        _ name: String, in namespace: String, declaring newDeclarations: Int,
+        attributes: UnsafeBufferPointer<UnsafePointer<xmlChar>?>
+    ) {
         count += 1
         let limits = Self.limits
         if open.count == limits.depth { fail("elements are nested deeper than \(limits.depth)") }
         if count > limits.elements { fail("a message has at most \(limits.elements) elements") }
-        if parser.pointee.nsNr / 2 > limits.namespaces || namespace.utf8.count > 256 {
+        let declarations = (open.last?.declarations ?? 0) + newDeclarations
+        if declarations > limits.namespaces || namespace.utf8.count > 256 {
             fail("the namespaces are too many, or too long")
         }
         guard failure == nil else { return }
@@ -110,7 +115,7 @@ private final class XMLReader {
             element.attributes.append(.init(name: String(cString: attributes[index]!), namespace: space, value: value))
         }
         element.attributes.sort { ($0.namespace ?? "", $0.name) < ($1.namespace ?? "", $1.name) }
-        open.append((element, namespace))
+        open.append((element, namespace, declarations))
     }
 
     private func append(_ text: UnsafePointer<xmlChar>?, count: Int) {

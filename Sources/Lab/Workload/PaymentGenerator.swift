@@ -103,7 +103,7 @@ package struct PaymentGenerator {
         self.day = day
         self.sequence = sequence
         random = SeededRandom(seed: seed)
-        kinds = AliasTable(weights: [60, 14 * 2 / 3, 14 / 3, 12, 3])
+        kinds = AliasTable(weights: [60, 14.0 * 2 / 3, 14.0 / 3, 12, 3])
         institutions = AliasTable(weights: played.map(\.0.share))
         institutionIDs = played.map(\.0.participant)
         self.identities = played.map(\.1)

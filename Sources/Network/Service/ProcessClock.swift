@@ -21,8 +21,6 @@ package struct ProcessClock: Sendable {
 
     /// The resident set size.
     package static var residentBytes: UInt64 { suanpan_resident_bytes() }
-    /// The resident set size, as a fraction of the process's memory limit.
-    package static var memoryFill: Double { Double(residentBytes) / Double(suanpan_memory_limit()) }
 }
 
 /// The text of an `errno`.

@@ -1,6 +1,6 @@
-import Foundation
 import SuanpanClearingModel
 import SuanpanEngine
+import SuanpanFiles
 import SuanpanMeters
 import SuanpanService
 
@@ -37,9 +37,7 @@ extension ClearingNode {
             Meter("suanpan_loop_cpu_seconds_total", "CPU time of the event loop, which can use at most one core.") {
                 _ in Double(ProcessClock.threadCPU) / 1e9
             },
-            Meter("suanpan_cpu_cores", "CPU cores that the process may use.") { _ in
-                ProcessInfo.processInfo.activeProcessorCount
-            },
+            Meter("suanpan_cpu_cores", "CPU cores that the process may use.") { _ in ResourceLimits().cores },
             Meter("suanpan_resident_bytes", "Resident memory of the process.") { _ in ProcessClock.residentBytes },
             Meter(
                 "suanpan_certificate_expiry_seconds", "Time until the node's certificate expires; negative afterwards.",
@@ -77,7 +75,7 @@ extension ClearingNode {
                 page.add(node.connectionLimits.handshakeFill, "handshakes")
                 page.add(Double(node.memory.bytes) / Double(Limits.clientMemoryBytes), "client_memory")
                 page.add(node.ports.pageServers.map(\.fill).max() ?? 0, "http_connections")
-                page.add(ProcessClock.memoryFill, "memory")
+                page.add(FreeMemory.fill, "memory")
             },
 
             // The disk

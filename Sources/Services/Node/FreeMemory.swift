@@ -1,6 +1,6 @@
-import CSuanpanPlatform
 import Dispatch
 import Foundation
+import SuanpanFiles
 import SuanpanService
 import Synchronization
 
@@ -14,9 +14,12 @@ package final class FreeMemory: Sendable {
         return last.load(ordering: .relaxed)
     }
 
+    /// The resident set size, as a fraction of the process's memory limit.
+    package static var fill: Double { Double(ProcessClock.residentBytes) / Double(ResourceLimits().memoryBytes) }
+
     /// What the machine has available, or what the limit of the cgroup leaves if that is less.
     package static func measure() -> UInt64 {
-        let limit = suanpan_memory_limit()
+        let limit = ResourceLimits().memoryBytes
         let resident = ProcessClock.residentBytes
         let lines = ((try? String(contentsOfFile: "/proc/meminfo", encoding: .utf8)) ?? "").split(separator: "\n")
         let kibibytes = lines.first { $0.hasPrefix("MemAvailable:") }.flatMap { UInt64($0.filter(\.isNumber)) }

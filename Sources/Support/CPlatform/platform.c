@@ -5,6 +5,8 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <pthread.h>
+#include <sched.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <sys/file.h>
 #include <sys/resource.h>
@@ -40,20 +42,16 @@ uint64_t suanpan_resident_bytes(void) {
     return found == 2 ? resident * (uint64_t)sysconf(_SC_PAGESIZE) : 0;
 }
 
-uint64_t suanpan_memory_limit(void) {
-    uint64_t machine = (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
-    char line[1024], group[1024] = "", path[1100];
-    FILE *file = fopen("/proc/self/cgroup", "re");
-    if (!file) return machine;
-    while (fgets(line, sizeof line, file) && sscanf(line, "0::%1023[^\n]", group) != 1) continue;
-    fclose(file);
-    snprintf(path, sizeof path, "/sys/fs/cgroup%s/memory.max", group);
-    if (!(file = fopen(path, "re"))) return machine;
-    // Without a limit, the file says "max".
-    unsigned long long limit = 0;
-    int found = fscanf(file, "%llu", &limit);
-    fclose(file);
-    return found == 1 && limit < machine ? limit : machine;
+long suanpan_allowed_processors(int *numbers, long capacity) {
+    cpu_set_t *allowed = CPU_ALLOC(capacity);
+    size_t size = CPU_ALLOC_SIZE(capacity);
+    bool is_known = allowed && sched_getaffinity(getpid(), size, allowed) == 0;
+    long online = sysconf(_SC_NPROCESSORS_ONLN), count = 0;
+    for (int number = 0; number < capacity; number++) {
+        if (is_known ? CPU_ISSET_S(number, size, allowed) : number < online) numbers[count++] = number;
+    }
+    CPU_FREE(allowed);
+    return count;
 }
 
 int suanpan_reserve_space(int file, uint64_t bytes) {

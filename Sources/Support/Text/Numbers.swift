@@ -41,6 +41,11 @@ extension Double {
         let factor = (0..<places).reduce(1.0) { factor, _ in factor * 10 }
         return (self * factor).rounded() / factor
     }
+
+    /// The number with at most three decimals, and a noun: `1 core`, `0.5 cores`.
+    package func counted(_ noun: String) -> String {
+        Int(exactly: rounded(places: 3))?.counted(noun) ?? "\(rounded(places: 3)) \(noun)s"
+    }
 }
 
 /// A number that is not negative, with exactly so many decimals: `1.500`.

@@ -1,5 +1,6 @@
 import CSuanpanPlatform
 import Glibc
+import SuanpanCommandSupport
 
 /// Measures the work for one payment in each part of the path of a payment.
 ///
@@ -26,6 +27,7 @@ guard wanted.allSatisfy({ name in chosen.contains { $0.name == name } }) else {
     print("microbench: unknown name in \(wanted), use: \(Microbenchmark.all.map(\.name).joined(separator: " "))")
     exit(64)
 }
+Build.warnIfDebug()
 for benchmark in chosen {
     let body = benchmark.prepare()
     if onlyPrepares { continue }

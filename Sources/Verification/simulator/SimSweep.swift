@@ -110,6 +110,7 @@ struct SimSweep {
     private func isOver(_ sum: Sum) -> Bool { command.stopAtFirst && !sum.failed.isEmpty }
 
     private func report(_ sum: Sum) -> Int32 {
+        Build.warnIfDebug()
         Terminal.out(
             "\(sum.seeds) seeds, \(sum.hours) simulated hours, \(sum.speed) times real time on one core, "
                 + "\(sum.stepsPerSecond) steps a second")

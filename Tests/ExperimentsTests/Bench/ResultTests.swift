@@ -112,21 +112,15 @@ struct ResultTests {
         run.tenths += Self.tenths(Array(repeating: 20, count: 500), accepted: 40_000, from: 500)
         run.memory = [
             .init(accepted: 600_000, residentBytes: 0), .init(accepted: 5_000_000, residentBytes: 99),
-            .init(accepted: 50_000_000, residentBytes: 99 + 45_000_000 * 3 * 26),
+            .init(accepted: 50_000_000, residentBytes: 99 + UInt64(45_000_000) * 3 * 26),
         ]
         #expect(Self.figure("TPS at 5,000,000", run) == 600_000 && Self.figure("p99 at 5,000,000", run) == 10)
         #expect(Self.figure("TPS at 50,000,000", run) == 400_000 && Self.figure("p99 at 50,000,000", run) == 20)
         #expect(Self.figure("memory per payment and replica", run) == 26)
     }
 
-    @Test("what the kernel says is read right")
+    @Test("the kernel knows what this process uses")
     func kernel() {
-        let stat = "cpu  100 1 50 800 10 2 3 4 0 0\ncpu0 1 1 1 1 1 1 1 1 0 0\n"
-        let time = HostTime(stat: stat)
-        #expect(time?.user == 1_010_000_000 && time?.system == 500_000_000 && time?.interrupts == 50_000_000)
-        #expect(time?.idle == 8_100_000_000 && time?.stolen == 40_000_000)
-        #expect(HostTime(stat: "intr 1 2 3 4 5 6 7 8 9") == nil && HostTime(stat: "") == nil)
-        #expect(Host.time.total > 0 && Host.processors > 0 && !Host.kernel.isEmpty)
         #expect(ProcessUse.own.residentBytes > 0 && ProcessUse.own.cpu.total > 0)
     }
 }

@@ -37,12 +37,11 @@ struct ReportSample {
         record.conditions["machine"] = "AMD EPYC, 2 cores\(outside)"
         record.scenario.limits = [.kill: Scenario.Limit(outage: 0.8)]
         let usual = max(rate / shards / 100, 1)
+        func accepted(shard: Int, hundredth: Int) -> UInt32 { UInt32(usual + (hundredth * 7 + shard * 3) % 5) }
         var cluster = Cluster(
             leaders: (0..<shards).map { UInt32($0 % nodes + 1) }, ledSince: Array(repeating: 0, count: shards),
             upSince: Array(repeating: 0, count: nodes),
-            accepted: (0..<shards).map { shard in
-                (0..<seconds * 100).map { UInt32(usual + ($0 * 7 + shard * 3) % 5) }
-            })
+            accepted: (0..<shards).map { shard in (0..<seconds * 100).map { accepted(shard: shard, hundredth: $0) } })
         for number in 0..<faults { addFault(number, to: &record, &cluster) }
         finish(&record, cluster)
         return record

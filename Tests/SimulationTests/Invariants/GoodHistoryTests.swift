@@ -5,7 +5,7 @@ import SuanpanTestKit
 import Testing
 
 /// Whatever a correct cluster goes through, the checker stays silent, and has looked at everything.
-@Suite("The checker, given a correct cluster")
+@Suite("The checker, given a correct cluster", .needsSimulator)
 struct GoodHistoryTests {
     /// Nobody subscribes here, no window is cut off, no money is given back, no payment resumed, no stranger
     /// answers, no two operators share a row, and no quorum is lost. Only a world judges the service.

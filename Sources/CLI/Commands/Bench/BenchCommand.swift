@@ -80,6 +80,7 @@ struct BenchCommand: AsyncParsableCommand {
         let version = commit ?? Suanpan.commit
         var benchmark = try Benchmark(in: dir, commit: version, log: Terminal.note)
         benchmark.isVerbose = verbose
+        Build.warnIfDebug()
         Terminal.note("\(version), \(Host.machine)")
         Terminal.note("TLS 1.3, fdatasync before every acknowledgement; nodes and load share the cores")
         let (file, problem) = try await interruptible { [benchmark] in await Self.run(scenarios, storage, benchmark) }

@@ -70,6 +70,7 @@ struct ChaosRunCommand: AsyncParsableCommand {
         }
         // This also refuses a series that cannot run.
         let run = try await chaosRun(scenario, in: out) { Terminal.note($0) }
+        Build.warnIfDebug()
         if let count { return try await interruptible { try await runSeries(of: count, scenario.name, from: seed) } }
         let record = try await interruptible { try await run.run(on: location.workspace) }
         let flag = record.scenario.cluster == nil ? location.workspace.dirOption : ""

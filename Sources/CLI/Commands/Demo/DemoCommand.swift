@@ -30,9 +30,10 @@ struct DemoCommand: AsyncParsableCommand {
 
     func run() async throws {
         try page.check()
+        Build.warnIfDebug()
         let plan = DemoPlan(peak: rate, seconds: duration.seconds)
         try await interruptible {
-            let display = DemoDisplay(title: "Suanpan demo: 3 nodes, the banks and the load share \(Self.cores)")
+            let display = DemoDisplay(title: "Suanpan demo: 3 nodes, the banks and the load share \(Host.cores)")
             defer { display.close() }
             display.begin(.cluster, "starting three nodes in three cities")
             let testbed = try await Testbed.start(for: plan.midnight, in: Workspace(path: dir))
@@ -52,8 +53,6 @@ struct DemoCommand: AsyncParsableCommand {
             display.close(with: advice(testbed.workspace))
         }
     }
-
-    private static var cores: String { Host.processors.counted("core") }
 
     private func show(_ demo: Demo, _ plan: DemoPlan) async throws {
         let supervisor = demo.testbed.supervisor

@@ -86,6 +86,7 @@ struct LoadCommand: AsyncParsableCommand {
 
     func run() async throws {
         let load = try await load()
+        Build.warnIfDebug()
         let banks = try await startBanks(for: load)
         defer { banks?.task.cancel() }
         let result = try await run(load)

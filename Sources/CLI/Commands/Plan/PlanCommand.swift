@@ -90,6 +90,7 @@ struct PlanCommand: AsyncParsableCommand {
         if existing == nil || existing?.admin.processes != nil {
             try FileSystem.of(disk)?.check(disk, flag: existing == nil ? "--out" : "--dir")
         }
+        Build.warnIfDebug()
         let (plan, failure) = try await interruptible {
             try await PlanStage.measure(
                 empty, running: existing, scratch: Workspace(path: "\(file).cluster"), budget: budget?.seconds ?? 300,

@@ -1,30 +1,61 @@
 import Glibc
+import SuanpanCommandSupport
 import SuanpanFiles
+import SuanpanText
 
-/// Describes this machine, and measures the CPU time of all its cores.
+/// Describes this machine, or the part of it that a container or the CPU affinity leaves to this process.
 package enum Host {
-    package static var description: String {
-        "\(processors) cores, \(memoryBytes >> 30) GiB of memory, Linux \(kernel)"
-    }
+    /// For example `2 cores`, or `0.5 cores` under a quota.
+    package static var cores: String { ResourceLimits().cores.counted("core") }
 
-    /// A description of this machine, with the name of the CPU, if the kernel knows it.
+    /// The name of the CPU if the kernel knows it, cores, memory and the kernel's version. Saved results have this
+    /// text, so it also says if a debug build has measured them.
     package static var machine: String {
         let cpus = FileStore.read("/proc/cpuinfo") ?? ""
         let name = ["model name", "Hardware", "CPU part"].compactMap { cpus.value(after: $0) }.first
-        return "\(name ?? ""), \(description)"
+        let bytes = ResourceLimits().memoryBytes
+        let memory = bytes < 4 << 30 ? "\((bytes >> 20).grouped) MiB" : "\(bytes >> 30) GiB"
+        let kernel = FileStore.read("/proc/sys/kernel/osrelease")?.filter { !$0.isNewline } ?? ""
+        return "\(name ?? ""), \(cores), \(memory) of memory, Linux \(kernel)\(Build.isDebug ? ", debug build" : "")"
+    }
+}
+
+/// The kernel's counters of CPU time at one moment.
+package struct HostReading {
+    /// What the CPUs on which this process may run have done.
+    private let time: HostTime
+    /// The share of those CPUs that the process may use, from 0 to 1.
+    private let share: Double
+    private let underQuota: (user: UInt64, system: UInt64)?
+
+    /// - Parameter stat: the text of `/proc/stat`.
+    package init(limits: ResourceLimits = ResourceLimits(), stat: String = FileStore.read("/proc/stat") ?? "") {
+        let names = Set(limits.processors.map { "cpu\($0)" })
+        let lines = stat.split(separator: "\n").map { $0.split(separator: " ") }
+        let own = lines.filter { names.contains(String($0.first ?? "")) }
+        // Some containers get a file that has only their own CPUs, with other numbers. Its first line has their sum.
+        time = HostTime(lines: own.count == names.count ? own : Array(lines.prefix(1)))
+        share = limits.cores / Double(limits.processors.count)
+        underQuota = limits.timeUnderQuota
     }
 
-    package static var processors: Int { sysconf(Int32(_SC_NPROCESSORS_ONLN)) }
-    package static var memoryBytes: Int { sysconf(Int32(_SC_PHYS_PAGES)) * sysconf(Int32(_SC_PAGESIZE)) }
-    package static var kernel: String { FileStore.read("/proc/sys/kernel/osrelease")?.filter { !$0.isNewline } ?? "" }
-
-    /// Memory that programs could take now without swapping.
-    package static var freeMemoryBytes: Int {
-        FileStore.read("/proc/meminfo")?.number(after: "MemAvailable:").map { Int($0) << 10 } ?? memoryBytes
+    /// What became of the CPU time that this process and its children were allowed to use between two readings.
+    package func time(since earlier: HostReading) -> HostTime {
+        let all = time - earlier.time
+        guard share < 1 else { return all }
+        var used = all
+        if let now = underQuota, let before = earlier.underQuota {
+            used = HostTime()
+            used.user = now.user - min(before.user, now.user)
+            used.system = now.system - min(before.system, now.system)
+        }
+        let allowed = UInt64(Double(all.total) * share)
+        let left = allowed - min(used.busy, allowed)
+        // The rest of the quota was of use only as far as the CPUs were idle.
+        used.idle = min(left, all.idle)
+        used.stolen = left - used.idle
+        return used
     }
-
-    /// What all cores have done since the machine started (`/proc/stat`).
-    package static var time: HostTime { FileStore.read("/proc/stat").flatMap { HostTime(stat: $0) } ?? HostTime() }
 }
 
 /// Reads the files of /proc, and metrics without labels in Prometheus' text format.
@@ -40,35 +71,36 @@ extension String {
     }
 }
 
-/// The time of all cores in nanoseconds, by what they did.
+/// The time of all cores that a run may use, in nanoseconds, by what they did.
 package struct HostTime: Codable, Hashable, Sendable {
     package var user: UInt64 = 0
     package var system: UInt64 = 0
     /// Hardware and software interrupts. This is network and disk work that belongs to no process.
     package var interrupts: UInt64 = 0
-    /// Time in which the host ran other virtual machines instead of this one.
+    /// Time in which the host ran other virtual machines or containers instead of this one.
     package var stolen: UInt64 = 0
     package var idle: UInt64 = 0
 
     package init() {}
 
-    /// Reads the first line of `/proc/stat`. Returns `nil` if the text has another form.
-    package init?(stat text: String) {
-        let line = text.prefix { $0 != "\n" }.split(separator: " ")
-        let fields = line.dropFirst().compactMap { UInt64($0) }
-        guard line.first == "cpu", fields.count >= 8 else { return nil }
+    /// The sum of lines of `/proc/stat`, each as its words: a name, and then the ticks of each kind of work.
+    fileprivate init(lines: [[Substring]]) {
         let tick = 1_000_000_000 / UInt64(sysconf(Int32(_SC_CLK_TCK)))
-        user = (fields[0] + fields[1]) * tick
-        system = fields[2] * tick
-        idle = (fields[3] + fields[4]) * tick
-        interrupts = (fields[5] + fields[6]) * tick
-        stolen = fields[7] * tick
+        for line in lines {
+            let fields = line.dropFirst().compactMap { UInt64($0) }
+            guard fields.count >= 8 else { continue }
+            user += (fields[0] + fields[1]) * tick
+            system += fields[2] * tick
+            idle += (fields[3] + fields[4]) * tick
+            interrupts += (fields[5] + fields[6]) * tick
+            stolen += fields[7] * tick
+        }
     }
 
     package var busy: UInt64 { user + system + interrupts }
     package var total: UInt64 { busy + stolen + idle }
 
-    package static func - (later: HostTime, earlier: HostTime) -> HostTime {
+    fileprivate static func - (later: HostTime, earlier: HostTime) -> HostTime {
         let parts: [WritableKeyPath<HostTime, UInt64>] = [\.user, \.system, \.interrupts, \.stolen, \.idle]
         return parts.reduce(into: later) { $0[keyPath: $1] -= min(earlier[keyPath: $1], later[keyPath: $1]) }
     }

@@ -1,4 +1,5 @@
 import SuanpanClearingModel
+import SuanpanFiles
 import SuanpanSupervisor
 import SuanpanWorkload
 
@@ -97,7 +98,7 @@ extension Trial {
         let seconds = max(load.seconds, 1e-3)
         generatorBusy = load.generatorBusy
         hostBusy = Double(run.host.busy + run.host.stolen) / Double(max(run.host.total, 1))
-        spareCores = max(0, Curve.saturated - hostBusy) * Double(Host.processors)
+        spareCores = max(0, Curve.saturated - hostBusy) * ResourceLimits().cores
 
         let accepted = run.acceptedByShard.dropFirst().map { Double($0) }
         shares = accepted.map { $0 / max(accepted.reduce(0, +), 1) }

@@ -8,7 +8,7 @@ struct RunMeter {
     /// The first and the newest reading of each process. A node that starts again is another process.
     private var readings: [(name: String, pid: Int32, first: ProcessUse, last: ProcessUse)] = []
     private var own = ProcessUse()
-    private var host = HostTime()
+    private var host = HostReading()
     private var throttledSeconds = 0.0
 
     init(_ testbed: Testbed) {
@@ -17,7 +17,7 @@ struct RunMeter {
 
     mutating func begin() async throws {
         own = .own
-        host = Host.time
+        host = HostReading()
         await read(try await testbed.supervisor.children())
         for position in readings.indices { readings[position].first = readings[position].last }
         throttledSeconds = try await throttledSoFar()
@@ -52,7 +52,7 @@ struct RunMeter {
     }
 
     mutating func end(into record: inout RunRecord) async throws {
-        record.host = Host.time - host
+        record.host = HostReading().time(since: host)
         var used = ["load": ProcessUse.own - own]
         await read(try await testbed.supervisor.children())
         for one in readings { used[one.name] = (used[one.name] ?? ProcessUse()) + (one.last - one.first) }

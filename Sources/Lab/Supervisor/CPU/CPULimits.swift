@@ -2,6 +2,7 @@ import Glibc
 import SuanpanClearingModel
 import SuanpanCommandSupport
 import SuanpanFiles
+import SuanpanText
 import Subprocess
 
 /// The CPU limits of a supervisor's nodes. Each node has a fixed share, so the others do not profit when one is dead.
@@ -45,10 +46,11 @@ package struct CPULimits: Sendable {
             await remove()
             throw error
         }
-        if quota.microseconds * nodes.count > CPUQuota.period * CPUQuota.cores {
+        let cores = ResourceLimits().cores
+        if Double(quota.microseconds * nodes.count) > Double(CPUQuota.period) * cores {
             progress(
-                "warning: this machine has fewer cores (\(CPUQuota.cores)) than \(nodes.count) nodes with \(cpus) each "
-                    + "may use. So the others still profit when a node is dead")
+                "warning: \(nodes.count) nodes with \(cpus) cores each may use more than the "
+                    + "\(cores.counted("core")) available here. So the others still profit when a node is dead")
         }
     }
 

@@ -1,5 +1,6 @@
-import Glibc
 import SuanpanCommandSupport
+import SuanpanFiles
+import SuanpanText
 
 /// How much CPU time a node may use in each period.
 package struct CPUQuota: Hashable, Sendable {
@@ -9,17 +10,14 @@ package struct CPUQuota: Hashable, Sendable {
     /// The kernel takes no smaller quota.
     private static let minimum = 1_000
 
-    /// How many cores this machine has.
-    package static var cores: Int { sysconf(Int32(_SC_NPROCESSORS_ONLN)) }
-
     /// The time in microseconds, on all cores together.
     package let microseconds: Int
 
     /// - Parameter cpus: the value of `--cpus`, in cores.
-    package init(cpus: Double, cores: Int = CPUQuota.cores) throws(Failure) {
+    package init(cpus: Double, cores: Double = ResourceLimits().cores) throws(Failure) {
         let least = Double(Self.minimum) / Double(Self.period)
-        guard cpus >= least, cpus <= Double(cores) else {
-            throw .usage("--cpus \(cpus): give \(least) to \(cores), the number of cores of this machine")
+        guard cpus >= least, cpus <= cores else {
+            throw .usage("--cpus \(cpus): give \(least) to \(cores.counted("core")); no more are available here")
         }
         microseconds = Int((cpus * Double(Self.period)).rounded())
     }

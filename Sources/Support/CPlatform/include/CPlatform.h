@@ -19,8 +19,8 @@ uint64_t suanpan_thread_cpu_nanoseconds(void);
 /// Number of bytes of this process that are in memory; 0 if /proc does not exist.
 uint64_t suanpan_resident_bytes(void);
 
-/// Bytes of memory that this process can get: those of the machine, or the limit of its cgroup (version 2).
-uint64_t suanpan_memory_limit(void);
+/// Writes the numbers of the CPUs on which this process may run, and returns how many they are.
+long suanpan_allowed_processors(int *numbers, long capacity);
 
 /// Reserves disk space for the first `bytes` of a file and makes the file at least that long. If the file system cannot
 /// reserve space, only the length changes.
