@@ -390,5 +390,6 @@ func testKit(_ folder: String, imports: String...) -> Target {
 func test(_ folder: String, isOptimised: Bool = false, resources: [Resource] = [], imports: String...) -> Target {
     .testTarget(
         name: module(folder), dependencies: imports.map(dependency), path: "Tests/\(folder)", resources: resources,
-        swiftSettings: settings(isOptimised: isOptimised))
+        swiftSettings: settings(isOptimised: isOptimised),
+        linkerSettings: [.unsafeFlags(["-Xlinker", "-L\(Context.packageDirectory)/Tests/MissingLibraries"])])
 }

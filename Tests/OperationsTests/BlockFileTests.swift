@@ -18,7 +18,8 @@ struct BlockFileTests {
             2,18446744073709551614,,
             3,0xfffffffffffffffe,lifted,
             """)
-        #expect(blocks.allSatisfy { $0.account == .max - 1 } && blocks.map(\.scope) == [.paying, .both, .lifted])
+        #expect(blocks.allSatisfy { $0.account == UInt64.max - 1 })
+        #expect(blocks.map(\.scope) == [.paying, .both, .lifted])
         #expect(try read(BlockFile.csv(blocks)) == blocks)
     }
 

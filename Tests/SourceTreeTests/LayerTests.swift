@@ -42,7 +42,7 @@ struct LayerTests {
         #expect(
             difference.subtracting([
                 "Tests/CMutexAnnotations", "Tests/CPlainTestRun", "Tests/Consumer", "Tests/Fixtures", "Tests/Fuzzer",
-                "Tests/Golden", "Tests/Judges", "Tests/Mutations", "Tests/NextVersion",
+                "Tests/Golden", "Tests/Judges", "Tests/MissingLibraries", "Tests/Mutations", "Tests/NextVersion",
             ]) == [])
     }
 
