@@ -11,7 +11,7 @@ build for the next time, in the volume suanpan-build:
 docker run --rm --init --interactive --tty --workdir /suanpan \$(nothing)
     --volume "$$PWD:/suanpan" --volume suanpan-build:/suanpan/.build \$(nothing)
     swift:6.3-bookworm \$(nothing)
-    sh -c 'scripts/prerequisites.sh make:make && make $(or $(MAKECMDGOALS),demo)'
+    sh -c 'scripts/prerequisites.sh make:make && make $(strip $(or $(MAKECMDGOALS),demo) $(MAKEOVERRIDES))'
 
 endef
 ifneq ($(shell uname -s),Linux)

@@ -25,8 +25,9 @@ mirrors=$(git config --system --name-only --get-regexp '^url\./.*\.insteadof$' |
 
 mkdir -p .build/unstable "$root/suanpan/.build"
 # The files keep their times, so the next run compiles only what has changed.
-git ls-files -z --cached --others --exclude-standard | tar --create --null --ignore-failed-read --format=posix \
-    --files-from - | tar --extract --no-same-owner --directory "$root/suanpan"
+git ls-files -z --cached --others --exclude-standard \
+    | tar --create --null --ignore-failed-read --format=posix --files-from - \
+    | tar --extract --no-same-owner --directory "$root/suanpan"
 
 # The mounts and the processes end with this command.
 unshare --mount --pid --fork --kill-child bash -es "$root" "$mirrors" <<'END'
@@ -34,7 +35,7 @@ unshare --mount --pid --fork --kill-child bash -es "$root" "$mirrors" <<'END'
     mount --rbind /sys "$1/sys"
     mount --rbind /dev "$1/dev"
     mount --bind .build/unstable "$1/suanpan/.build"
-    for folder in $2; do mount --bind --mkdir -o ro "$folder" "$1$folder"; done
+    for folder in $2; do [ ! -d "$folder" ] || mount --bind --mkdir -o ro "$folder" "$1$folder"; done
     mapfile -t proxies < <(env | grep -iE '^(https?|no)_proxy=')
     chroot "$1" env --ignore-environment --chdir /suanpan HOME=/root PATH=/usr/sbin:/usr/bin "${proxies[@]}" \
         sh -exc 'swift --version; make demo; make test; pkg-config --modversion libxml-2.0 openssl' </dev/null

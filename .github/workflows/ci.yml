@@ -43,6 +43,8 @@ jobs:
         with:
           persist-credentials: false
       - run: scripts/prerequisites.sh make:make
+      - name: Let git read a checkout that belongs to another user
+        run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: make verify SLICE=${{ matrix.slice }}
 
   # The README's two commands, as a user runs them: on the oldest and the newest Swift, and on arm64.

@@ -15,6 +15,14 @@ struct DemoTests {
         #expect(line.contains("the peak is \(peak.grouped), not 80,000") == (reached < 80_000))
     }
 
+    @Test(arguments: [0.5, 1, 1.5])
+    func lessThanTwoCoresNeedMoreHeadroom(cores: Double) throws {
+        let plan = DemoPlan(peak: 80_000, seconds: 16, cores: cores)
+        #expect(plan.fitted(toTrial: 82_000).peak == 41_000)
+        // A machine that serves nearly all of the trial keeps the peak.
+        #expect(plan.fitted(toTrial: Double(try #require(plan.trial.load.rate)) * 0.96).peak == 80_000)
+    }
+
     @Test(arguments: [(79_999.0, false), (80_000, true), (114_000, true), (114_300, false)])
     func aMachineWithoutHeadroomHoldsThePeakFirst(reached: Double, holds: Bool) {
         let hold = DemoPlan.usual.hold(afterTrial: reached)

@@ -43,7 +43,10 @@ for version in 6.4 6.3-dev 6.30 7.2; do
     [[ $(call_of $version) == 'compiler= '*'--build-system native'* ]] || fail "Swift $version gets the stand-in"
 done
 
-for goal in '' demo test; do
+# The variables of a make that has started this script must not reach the next one.
+unset MAKEFLAGS
+for goal in '' demo 'check T=Ledger'; do
+    # shellcheck disable=SC2086
     if fake uname 'echo Darwin' make $goal >"$work/said" 2>&1; then fail "'make $goal' succeeds on a Mac"; fi
     grep -m 1 . "$work/said" | grep -q 'runs only on Linux' || fail "a Mac is not told first: $(<"$work/said")"
     mapfile -t words < <(fake docker 'printf "%s\n" "$@"' sh -c "$(sed -n '/docker run/,/^$/p' "$work/said")")

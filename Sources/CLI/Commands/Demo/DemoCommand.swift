@@ -2,6 +2,7 @@ import ArgumentParser
 import ServiceLifecycle
 import SuanpanCommandSupport
 import SuanpanExperiments
+import SuanpanFiles
 import SuanpanText
 import SuanpanWorkspace
 
@@ -31,7 +32,14 @@ struct DemoCommand: AsyncParsableCommand {
     func run() async throws {
         try page.check()
         Build.warnIfDebug()
-        let plan = DemoPlan(peak: rate, seconds: duration.seconds)
+        let limits = ResourceLimits()
+        let memory = limits.memoryBytes
+        if memory < 1 << 30 {
+            Terminal.note(
+                "warning: the demo may need 1 GiB of memory, and the limit here is \(memory >> 20) MiB. If the kernel "
+                    + "kills it, raise the limit, or give a lower --rate")
+        }
+        let plan = DemoPlan(peak: rate, seconds: duration.seconds, cores: limits.cores)
         try await interruptible {
             let display = DemoDisplay(title: "Suanpan demo: 3 nodes, the banks and the load share \(Host.cores)")
             defer { display.close() }

@@ -7,23 +7,37 @@ package struct DemoPlan: Sendable {
     private static let files = Scenario.builtIn(in: "demo")
     package static let usual = DemoPlan(peak: files[1].load.rate!, seconds: files[1].load.seconds!)
     static let holdSeconds = 5
+    private static let usualShare = 0.7
 
     /// In payments per second.
     package let peak: Int
     package let seconds: Double
+    /// The cores that the demo may use.
+    private let cores: Double
 
-    package init(peak: Int, seconds: Double) {
+    package init(peak: Int, seconds: Double, cores: Double = 2) {
         self.peak = peak
         self.seconds = seconds
+        self.cores = cores
     }
 
-    package var trial: Scenario { scaled(Self.files[0], inTime: false) }
+    /// The share of the trial's rate that the peak may have, because the city that comes back has to catch up beside
+    /// it. With less than two cores, a peak of 70% had payments refused.
+    private var share: Double { cores < 2 ? 0.5 : Self.usualShare }
+
+    /// The trial offers more if the share is lower, so that a machine that is fast enough keeps its peak.
+    package var trial: Scenario {
+        var trial = scaled(Self.files[0], inTime: false)
+        trial.load.rate = Int(Double(trial.load.rate!) * (Self.usualShare / share))
+        return trial
+    }
+
     package var midnight: Scenario { scaled(Self.files[1]) }
 
-    /// The plan for a machine that has reached so many TPS in the trial. The peak is at most 70% of that, because
-    /// the city that comes back has to catch up beside it.
+    /// The plan for a machine that has reached so many TPS in the trial.
     package func fitted(toTrial reached: Double) -> DemoPlan {
-        reached * 0.7 < Double(peak) ? DemoPlan(peak: (reached * 0.7).roughRate, seconds: seconds) : self
+        let most = reached * share
+        return most < Double(peak) ? DemoPlan(peak: most.roughRate, seconds: seconds, cores: cores) : self
     }
 
     /// The peak without a fault, for a machine that carries it but lacks the headroom for a fault. Otherwise `nil`.
