@@ -14,8 +14,8 @@ trap 'rm -rf --one-file-system "$root"' EXIT
 chmod 755 "$root"
 
 # The new system reaches its packages as this one does: it gets the settings for proxies, mirrors and certificates.
-apt=$(apt-config dump Acquire | grep -iE '^Acquire::(https?::|Check-)')$'\n' || true
-mmdebstrap --quiet --variant=minbase --dpkgopt=force-unsafe-io --aptopt="${apt:-#}" --include=swiftlang,make \
+mapfile -t apt < <(apt-config dump Acquire | grep -iE '^Acquire::(https?::|Check-)')
+mmdebstrap --quiet --variant=minbase --dpkgopt=force-unsafe-io "${apt[@]/#/--aptopt=}" --include=swiftlang,make \
     unstable "$root"
 for file in /etc/hosts /etc/gitconfig /usr/local/share/ca-certificates; do
     [ ! -e $file ] || cp --recursive --parents $file "$root"
