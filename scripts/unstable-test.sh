@@ -5,7 +5,7 @@
 # The system is new in each run. The build stays in .build/unstable.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-[ "$(id -u)" = 0 ] || { echo "only root can make the bare Debian" >&2; exit 1; }
+[ "$(id -u)" = 0 ] || { echo "only root can make the bare Debian: run this with sudo" >&2; exit 1; }
 scripts/prerequisites.sh mmdebstrap:mmdebstrap unshare:util-linux
 
 umask 022

@@ -8,7 +8,7 @@ extension Trait where Self == ConditionTrait {
         needs(environment("SUANPAN_BINARY") != nil, "needs real nodes: run 'make check T=Cluster'")
     }
 
-    /// For tests that run the program `simulator`, or whole simulated clusters, which take hours in a debug build.
+    /// For tests that run the program `simulator`, or whole simulated clusters, which are too slow in a debug build.
     package static var needsSimulator: Self {
         needs(environment("SUANPAN_SIMULATOR") != nil, "needs the simulator: run 'make verify SLICE=simulation'")
     }
