@@ -70,7 +70,11 @@ struct LostFileTests {
             copy.disk.losePower(&random)
             #expect(try recovering(copy) == 3, "after \(steps) steps")
             // The old loss does not fence the replicas again, once they have recovered.
-            for shard in copy.log.shards { copy.log.setFence([], shard: shard) }
+            for shard in copy.log.shards {
+                var state = copy.log.hardState(of: shard)
+                state.isRecovering = false
+                copy.log.appendHardState(state, shard: shard)
+            }
             append(to: copy)
             #expect(try recovering(copy) == 0, "after \(steps) steps")
         }

@@ -30,6 +30,29 @@ struct RaftRecoveringTests {
         #expect(cluster[3].fence.isEmpty && cluster[3].commit == cluster[1].commit)
     }
 
+    @Test("a recovering replica does not campaign, although the others would elect it")
+    func noCampaign() {
+        let cluster = Self.busy()
+        cluster.crash(replica(3))
+        cluster.restart(replica(3), fence: .noVote)
+        cluster.timeOut(3)
+        #expect(cluster[3].role == .follower && cluster.network.isEmpty)
+    }
+
+    @Test("a restart does not end a recovery, and does not begin one that has durably ended")
+    func savedFence() {
+        let cluster = Self.busy()
+        cluster.act(replica(3)) { $0.distrustDisk(&$2) }
+        cluster.sync(replica(3))
+        cluster.crash(replica(3))
+        cluster.restart(replica(3))
+        #expect(cluster[3].fence == .noVote)
+        cluster.run(.milliseconds(300))
+        cluster.crash(replica(3))
+        cluster.restart(replica(3))
+        #expect(cluster[3].fence.isEmpty)
+    }
+
     @Test("in a healthy cluster a recovery is granted in its term, with work or without", arguments: [false, true])
     func settledAtRest(isBusy: Bool) {
         let cluster = Self.busy()

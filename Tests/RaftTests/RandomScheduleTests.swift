@@ -29,9 +29,8 @@ final class RandomSchedule {
     private let hostility: UInt64
     private let pace: UInt64
 
-    /// The one whose disk is damaged, if any is, and whether it was recovering when it went down.
+    /// The one whose disk is damaged, if any is.
     private let victim: ReplicaID?
-    private var isRecovering = false
     private(set) var damages = 0
     private var lostDisks: [ReplicaDisk] = []
     var losses: Int { lostDisks.count }
@@ -218,15 +217,10 @@ final class RandomSchedule {
 
     private func crashOrRestart(_ id: ReplicaID) {
         if cluster.isUp(id) {
-            if chance(60) { crash(id) }
+            if chance(60) { cluster.crash(id, surviving: Int(random.below(3))) }
         } else {
             restart(id)
         }
-    }
-
-    private func crash(_ id: ReplicaID) {
-        if id == victim { isRecovering = cluster[id].fence.contains(.noVote) }
-        cluster.crash(id, surviving: Int(random.below(3)))
     }
 
     /// Part of the victim's log cannot be read any more.
@@ -243,11 +237,12 @@ final class RandomSchedule {
     private func restart(_ id: ReplicaID) {
         if id == victim, chance(8) {
             lostDisks.append(cluster.nodes[cluster.position(id)].disk)
-            isRecovering = true
             cluster.startOnNewDisk(id)
         } else {
             if id == victim, chance(50) { damage(id) }
-            cluster.restart(id, fence: id == victim && isRecovering ? .noVote : [])
+            // As in `Replicas.open`: a new disk is recovering until it has a term, whatever else it has saved.
+            let isNew = id == victim && losses > 0 && cluster.disk(id.node.rawValue).hardState.term == .zero
+            cluster.restart(id, fence: isNew ? .noVote : [])
         }
         // The commit index, and a term that was not durable yet, may start lower; from there they only rise again.
         commits[id] = cluster[id].commit

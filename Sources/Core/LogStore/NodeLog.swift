@@ -113,6 +113,9 @@ package struct NodeLog {
     /// The last entry of the shard's log, including staged entries.
     package func lastIndex(of shard: ShardID) -> LogIndex { logs[slot(shard)].tail.last }
 
+    /// The last hard state that was staged, or that the log replay has found.
+    package func hardState(of shard: ShardID) -> HardState { logs[slot(shard)].tail.hard }
+
     /// The term of an entry between the log's start and its end.
     package func term(of shard: ShardID, at index: LogIndex) -> Term? { logs[slot(shard)].tail.term(at: index) }
 

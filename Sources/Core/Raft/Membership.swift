@@ -77,7 +77,7 @@ package enum MembershipRefusal: Error, Hashable, Sendable {
     case notLearner
     /// The leader has no contact with a quorum of the voters that the group would have after the change.
     case lacksQuorum
-    /// The learner still lacks this many entries, or it is still recovering.
+    /// The learner has not acknowledged this many entries. It acknowledges none until its recovery has durably ended.
     case behind(Int)
     /// A group without voters could never decide anything again.
     case lastVoter

@@ -10,7 +10,7 @@ package enum RaftEffect: Hashable, Sendable {
     case persistEntries([RaftEntry], PersistSequence)
     /// Record that the entries from this index on are removed. Comes before the entries that replace them.
     case persistTruncate(from: LogIndex, term: Term, PersistSequence)
-    /// Record the term, the vote and the commit index, which is only a hint.
+    /// Record the term, the vote, whether the replica is recovering, and the commit index, which is only a hint.
     case persistHardState(HardState, PersistSequence)
     /// Send this message at once. It does not have to wait until the effects above are durable.
     case send(RaftMessage)

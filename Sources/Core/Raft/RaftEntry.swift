@@ -40,16 +40,22 @@ package struct HardState: Hashable, Sendable, CustomStringConvertible {
     package var vote: ReplicaID?
     /// A hint that is saved now and then: everything up to here was committed when it was written.
     package var commit: LogIndex
+    /// Whether the replica has `Fence.noVote`. Votes and acknowledgements wait for the hard state. So whoever gets one
+    /// knows that its sender will not be recovering after a restart.
+    package var isRecovering: Bool
 
-    package init(term: Term, vote: ReplicaID?, commit: LogIndex) {
+    package init(term: Term, vote: ReplicaID?, commit: LogIndex, isRecovering: Bool = false) {
         self.term = term
         self.vote = vote
         self.commit = commit
+        self.isRecovering = isRecovering
     }
 
     package static let initial = HardState(term: .zero, vote: nil, commit: .zero)
 
-    package var description: String { "term \(term) vote \(vote.map(\.description) ?? "none") commit \(commit)" }
+    package var description: String {
+        "term \(term) vote \(vote.map(\.description) ?? "none") commit \(commit)\(isRecovering ? " recovering" : "")"
+    }
 }
 
 /// Consecutive log entries with the same term. The span starts at `firstIndex` and ends before the next span.
@@ -69,7 +75,8 @@ package struct PersistSequence: Identifier {
     package init(rawValue: UInt64) { self.rawValue = rawValue }
 }
 
-/// What a replica must not do because its disk or its history cannot be trusted.
+/// What a replica must not do because its disk or its history cannot be trusted. `.noVote` is saved in the hard state.
+/// Every start finds the other conditions again.
 package struct Fence: OptionSet, Hashable, Sendable {
     package let rawValue: UInt8
     package init(rawValue: UInt8) { self.rawValue = rawValue }
@@ -83,8 +90,6 @@ package struct Fence: OptionSet, Hashable, Sendable {
     /// No undamaged checkpoint reaches the log's start. The log itself is complete, so the replica votes and
     /// acknowledges. But it can apply nothing, so it does not campaign until `stateRestored` or `snapshotInstalled`.
     package static let noState = Fence(rawValue: 8)
-    /// Log replay finds these conditions again at every start, so they are not saved.
-    package static let evident: Fence = [.noCampaign, .noState]
 }
 
 extension Fence: CustomStringConvertible {
@@ -115,6 +120,7 @@ package struct RecoveredState: Sendable {
     package var lastIndex: LogIndex
     /// Membership entries of the log after the snapshot, in ascending order.
     package var configurationEntries: [(LogIndex, Membership)]
+    /// If this has `.noVote` and the hard state is not recovering yet, the replica saves it before anything else.
     package var fence: Fence
     /// First index whose entry cannot be read, if `fence` contains `.noCampaign`.
     package var holeIndex: LogIndex?

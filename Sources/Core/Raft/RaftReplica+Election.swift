@@ -37,13 +37,17 @@ extension RaftReplica {
         startPreVote(&effects)
     }
 
-    /// Whether this replica may campaign: it is a voter, it has no fence, and its disk responds.
+    /// Whether this replica may campaign: it has no fence, its disk responds, and it is a voter. Two other replicas may
+    /// be the only ones that can win, so they campaign too. Neither counts itself for a vote, a commit or a read, and
+    /// both hand over after their first commit.
     ///
-    /// A leader that removes itself remains a voter until this change is committed (thesis §4.2.2). Only its log may
-    /// have the change, and then the others cannot elect anybody else.
+    /// - A leader that removes itself, until this change is committed (thesis §4.2.2). Only its log may have it.
+    /// - A learner that has refused a candidate for an older log. That candidate has a promotion which was never
+    ///   committed, and so it may need the learner's vote (docs/internals/decisions/0065-electable-on-disk.md).
     var mayCampaign: Bool {
         let isLeaving = memberships.currentIndex > commit && memberships.previous.isVoter(me)
-        return (memberships.current.isVoter(me) || isLeaving) && fence.isEmpty && !awaitsRecovery
+        let isNeeded = hasRefusedOlderLog && memberships.current.isLearner(me)
+        return (memberships.current.isVoter(me) || isLeaving || isNeeded) && fence.isEmpty && !awaitsRecovery
             && syncAge <= Limits.leaderSyncWarning
     }
 
@@ -64,6 +68,7 @@ extension RaftReplica {
         }
         if role != .follower || leader == nil { becomeFollower(term: term, leader: replica, &effects) }
         leaderHeardAt = now
+        hasRefusedOlderLog = false
         quickRounds = 0
         resetElectionDeadline()
         return true
@@ -233,7 +238,9 @@ extension RaftReplica {
 
     /// Another replica requests votes, but lacks entries of this log. So this replica should lead, and campaigns soon.
     private mutating func overtake(_ candidacy: RaftMessage.Candidacy) {
-        guard !isUpToDate(candidacy), !leaderIsLive, role != .candidate, mayCampaign else { return }
+        guard !isUpToDate(candidacy), !leaderIsLive else { return }
+        hasRefusedOlderLog = true
+        guard role != .candidate, mayCampaign else { return }
         electionDeadline = min(electionDeadline, now + randomSpan(upTo: Limits.disconnectElectionDelayMaximum))
     }
 

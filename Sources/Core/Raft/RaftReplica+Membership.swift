@@ -33,7 +33,9 @@ extension RaftReplica {
             guard membership.isLearner(replica) else { return .notLearner }
             let follower = followers.first { $0.replica == replica }
             let lag = log.lastIndex - (follower?.match ?? .zero)
-            let keepsUp = follower?.state == .replicate && follower?.isRecovering == false
+            // Only an acknowledgement shows that the end of the learner's recovery is durable.
+            let hasAcknowledged = follower.map { $0.match > .zero } ?? false
+            let keepsUp = follower?.state == .replicate && hasAcknowledged
             return keepsUp && lag <= Limits.maximumUncommittedEntries ? nil : .behind(lag)
         case .remove: return nil
         }

@@ -10,6 +10,7 @@ extension RaftReplica {
         role = .leader
         leader = me
         leaderSince = now
+        hasRefusedOlderLog = false
         scheduleHeartbeat()
         sequence = 0
         transfer = nil

@@ -117,7 +117,7 @@ extension RaftReplica {
         guard let reached, reached > commit, log.term(at: reached) == term else { return }
         commit(through: reached, &effects)
         startReadRound(&effects)
-        // The group has removed this leader. The next leader sends the commit index to the others.
+        // This leader is removed, or it is a learner. The next leader sends the commit index to the others.
         if memberships.currentIndex <= commit, !memberships.current.isVoter(me) { stepDown(&effects) }
     }
 }

@@ -12,8 +12,10 @@ extension RaftReplica {
     package var membershipIndex: LogIndex { memberships.currentIndex }
     package var committedMembership: Membership { memberships.committed }
     package var durableIndex: LogIndex { durability.index }
-    /// Term, vote and commit index. Every new log segment starts with them.
-    package var hardState: HardState { HardState(term: term, vote: vote, commit: commit) }
+    /// What this replica would save now. Every new log segment starts with the last saved one.
+    package var hardState: HardState {
+        HardState(term: term, vote: vote, commit: commit, isRecovering: fence.contains(.noVote))
+    }
     /// Whether this leader has committed an entry of its term. Only then it may serve reads and change the membership.
     package var hasCommittedInTerm: Bool { role == .leader && commit >= firstIndexOfTerm }
     package var cachedBytes: Int { log.cacheBytes }

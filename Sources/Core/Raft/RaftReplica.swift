@@ -23,7 +23,8 @@ import SuanpanClearingModel
 ///
 /// Who waits for the disk:
 /// - A granted vote leaves when it is durable. A candidate requests votes when its own vote is durable.
-/// - A follower acknowledges entries when the entries and the term in which it received them are durable.
+/// - A follower acknowledges entries when they are durable, and so is its hard state: the term in which it received
+///   them, and the end of its recovery.
 /// - A leader sends entries at once. It counts itself for a commit when the entries are durable on its own disk.
 /// - Heartbeats never wait.
 package struct RaftReplica: Sendable {
@@ -47,9 +48,9 @@ package struct RaftReplica: Sendable {
 
     // Disk
     var durability: Durability
-    /// Term or vote has changed, and the write is not requested yet.
+    /// Term, vote or `Fence.noVote` has changed, and the write is not requested yet.
     var hardStateChanged = false
-    /// The write that makes the current term and vote durable.
+    /// The write that makes the current term, vote and `Fence.noVote` durable.
     var hardStateSequence = PersistSequence.zero
     var savedCommit: LogIndex
     var commitSavedAt: MonotonicTime
@@ -73,11 +74,15 @@ package struct RaftReplica: Sendable {
     var quickRounds = 0
     /// The last pre-vote that this replica has refused because it still heard the leader.
     var refusedPreVote: (message: RaftMessage, candidacy: RaftMessage.Candidacy, at: MonotonicTime)?
+    /// Since it last knew a leader, this replica has refused a candidate whose log is older. See `mayCampaign`.
+    var hasRefusedOlderLog = false
     /// Age of the node's oldest write that is not synced yet.
     var syncAge = MonotonicTime.Span(nanoseconds: 0)
 
     // Trust
-    package internal(set) var fence: Fence
+    package internal(set) var fence: Fence {
+        didSet { if fence.contains(.noVote) != oldValue.contains(.noVote) { hardStateChanged = true } }
+    }
     package internal(set) var holeIndex: LogIndex?
     /// Entries in holes. Log replay guessed their terms, so nothing may depend on them (see RaftReplica+Holes.swift).
     var guessed: [Range<LogIndex>]
@@ -146,7 +151,7 @@ package struct RaftReplica: Sendable {
         memberships = MembershipHistory(
             base: recovered.membership, at: start,
             changes: recovered.configurationEntries.filter { $0.0 > start && !replaced })
-        fence = recovered.fence
+        var fence = recovered.hardState.isRecovering ? recovered.fence.union(.noVote) : recovered.fence
         holeIndex = recovered.fence.contains(.noCampaign) ? recovered.holeIndex : nil
         if let holeIndex { precondition(holeIndex > start, "a hole must be after the snapshot") }
         guessed = recovered.guessed.filter { $0.lowerBound > start && $0.upperBound <= end }
@@ -158,6 +163,8 @@ package struct RaftReplica: Sendable {
             vote = nil
             fence.insert(.noVote)
         }
+        self.fence = fence
+        hardStateChanged = fence.contains(.noVote) != recovered.hardState.isRecovering
         // Nonces must not depend on the random numbers for timeouts.
         var nonces = SeededRandom(seed: ~seed)
         nonce = RaftMessage.RecoveryNonce(rawValue: nonces.next())

@@ -169,6 +169,16 @@ import Testing
         #expect(raft.term == Term(5) && raft.fence.isEmpty)
     }
 
+    /// A crash came before the first hard state of a new disk, which says that the replica is recovering.
+    @Test func aSnapshotOnALogWithoutATermLeavesTheReplicaRecovering() throws {
+        let harness = LogHarness.fresh()
+        receive(9, harness, term: 5)
+        for _ in 1...2 {
+            let recovered = try harness.recovered(one)
+            #expect(recovered.raft.hardState.term == Term(5) && recovered.raft.fence == .noVote)
+        }
+    }
+
     /// The log had these entries when the checkpoint was written. So it has lost its end, and perhaps a vote.
     @Test func anOwnCheckpointAheadOfALostLogDoesNotEnterItsTerm() throws {
         let harness = try withEntries(5)

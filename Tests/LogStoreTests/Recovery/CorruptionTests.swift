@@ -270,13 +270,13 @@ import Testing
         // The fence outlives a restart, though the next generation opens with a hard state that is whole.
         let again = try shard(one, harness.recover())
         #expect(again.raft.fence == .noVote)
-        // Nothing in the log ends it, not even that a leader of term 6 replicated and committed an entry of its term.
-        harness.log.appendHardState(HardState(term: Term(6), vote: nil, commit: LogIndex(11)), shard: one)
+        // Entries do not end it, not even those of a later term. Only a hard state does.
+        var state = HardState(term: Term(6), vote: nil, commit: LogIndex(11), isRecovering: true)
+        harness.log.appendHardState(state, shard: one)
         harness.write { $0.append([sample(12, 6)], shard: one) }
         #expect(try shard(one, harness.recover()).raft.fence == .noVote)
-        harness.write { $0.appendHardState(HardState(term: Term(6), vote: nil, commit: LogIndex(12)), shard: one) }
-        #expect(try shard(one, harness.recover()).raft.fence == .noVote)
-        harness.write { $0.setFence([], shard: one) }
+        (state.commit, state.isRecovering) = (LogIndex(12), false)
+        harness.write { $0.appendHardState(state, shard: one) }
         let settled = try shard(one, harness.recover())
         #expect(settled.raft.fence.isEmpty)
         #expect(settled.raft.hardState == HardState(term: Term(6), vote: nil, commit: LogIndex(12)))

@@ -41,7 +41,7 @@ extension Placement {
         else { return }
         guard retire(group) else { return }
         var state = group.raft.hardState
-        if head.term > state.term { state = HardState(term: head.term, vote: nil, commit: state.commit) }
+        if head.term > state.term { (state.term, state.vote) = (head.term, nil) }
         // An unsafe recovery may have lost what is committed here. Without the hint, the new start drops these entries.
         if !agrees { state.commit = .zero }
         replicas.log.appendHardState(state, shard: shard)

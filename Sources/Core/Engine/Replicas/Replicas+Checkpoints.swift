@@ -138,21 +138,7 @@ extension Replicas {
         }
     }
 
-    // MARK: Fences and the idle log
-
-    /// Writes the replica's fence to the log, so that a restart does not forget what the replica may not do.
-    ///
-    /// Holes and a lost state are not written, because the log replay finds them again at every start.
-    func saveFence(of group: Group) {
-        let fence = group.raft.fence.subtracting(.evident)
-        guard fence != group.savedFence.subtracting(.evident) else { return }
-        group.savedFence = fence
-        log.setFence(fence, shard: group.shard)
-        // In a new group, every replica is recovering until the bootstrap ends. This is normal, so the event is not
-        // important.
-        let severity = group.raft.lastIndex == .zero ? EngineEvent.Severity.debug : .notice
-        context.emit(.fence, of: group.shard, ["fence": "\(fence)"], severity: severity)
-    }
+    // MARK: The idle log
 
     /// Writes one closing mark when nothing was added to the log for half a second. The mark proves that everything
     /// before it was durable. If a log replay later finds damage there, it does not mistake the damage for a write that

@@ -14,7 +14,6 @@ extension Replicas {
             for effect in effects { handle(effect, of: group) }
             raftEffects.reuse(effects)
         }
-        saveFence(of: group)
         return result
     }
 
@@ -23,11 +22,10 @@ extension Replicas {
         case .persistEntries(let entries, let sequence):
             persists.add(sequence, of: group, at: log.append(entries, shard: group.shard), now: now)
         case .persistTruncate(let from, let term, let sequence):
-            // Removing these entries may set `Fence.noVote`. The fence must be on disk before the entries are gone.
-            saveFence(of: group)
             let logSequence = log.appendTruncate(shard: group.shard, from: from, term: term)
             persists.add(sequence, of: group, at: logSequence, now: now)
         case .persistHardState(let state, let sequence):
+            if state.isRecovering != log.hardState(of: group.shard).isRecovering { reportFence(state, of: group) }
             persists.add(sequence, of: group, at: log.appendHardState(state, shard: group.shard), now: now)
         case .send(let message):
             if group.comparison.trusts(message.to.node) { links.peer(message.to.node)?.add(message) }
@@ -67,6 +65,14 @@ extension Replicas {
             context.emit(.membership, of: group.shard, ["members": "\(membership)"])
             if group.isLeader { raise(.membershipCommitted) }
         }
+    }
+
+    private func reportFence(_ state: HardState, of group: Group) {
+        // In a new group, every replica is recovering until the bootstrap ends. This is normal, so the event is not
+        // important.
+        let severity = group.raft.lastIndex == .zero ? EngineEvent.Severity.debug : .notice
+        let fence: Fence = state.isRecovering ? .noVote : []
+        context.emit(.fence, of: group.shard, ["fence": "\(fence)"], severity: severity)
     }
 
     /// The log is durable up to `logSequence`. Notifies each group's Raft replica which of its writes are durable, with

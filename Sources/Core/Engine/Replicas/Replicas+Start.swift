@@ -77,10 +77,7 @@ extension Replicas {
             chain: checkpoint?.info.chain ?? 0)
         do {
             let ledger = try restore(shard, from: checkpoint)
-            let group = Group(
-                wanted: wanted, raft: raft, head: head, ledger: ledger, savedFence: recovered.raft.fence,
-                runs: runs)
-            saveFence(of: group)
+            let group = Group(wanted: wanted, raft: raft, head: head, ledger: ledger, runs: runs)
             group.checkpointSegment = log.lastAddress.segment
             group.checkpointDay = context.today
             group.clearing?.queue = Shares(limit: context.configuration.shardQueueRecords)

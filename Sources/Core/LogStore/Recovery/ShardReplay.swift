@@ -67,7 +67,6 @@ struct ShardReplay {
             trust()
         case .hardState:
             tail.hard = HardState(header)
-            tail.fence = Fence(savedBits: header.detail)
             tail.fenceTerm = Term(header.previousTerm)
             isHardStateSuspect = false
         case .logStart: takeStart(record, segment)
@@ -257,7 +256,7 @@ struct ShardReplay {
         // vote.
         if isEndSuspect || isHardStateSuspect {
             RareEvent.voteFenced.happened()
-            tail.fence.insert(.noVote)
+            tail.hard.isRecovering = true
             tail.fenceTerm = max(tail.hard.term, tail.lastTerm)
         }
         // A commit hint behind the damage may speak of entries that replaced the entries here. So use the hint before
@@ -274,8 +273,7 @@ struct ShardReplay {
         var hard = tail.hard
         hard.commit = min(hint, tail.last)
         written = ShardWritten(
-            start: tail.start, hard: hard, fence: tail.fence, fenceTerm: tail.fenceTerm, last: tail.last,
-            lastTerm: tail.lastTerm)
+            start: tail.start, hard: hard, fenceTerm: tail.fenceTerm, last: tail.last, lastTerm: tail.lastTerm)
     }
 
     /// Moves the log's start to the checkpoint if the log has a hole before it, or does not have the checkpoint's
@@ -300,6 +298,8 @@ struct ShardReplay {
             // have these entries now, votes may be lost too. So the hard state keeps its lower term. Raft sees that the
             // checkpoint has a later term, and the replica does not vote.
             if checkpoint.isSnapshot, checkpoint.term > tail.hard.term {
+                // A replica on a new disk is recovering. The snapshot may have overtaken the write that says so.
+                if tail.hard.term == .zero { tail.hard.isRecovering = true }
                 tail.hard.term = checkpoint.term
                 tail.hard.vote = nil
             }

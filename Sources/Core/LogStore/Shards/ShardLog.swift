@@ -68,14 +68,9 @@ struct ShardLog {
     }
 
     mutating func set(_ state: HardState) -> StagedRecord {
+        if state.isRecovering, !tail.hard.isRecovering { tail.fenceTerm = state.term }
         tail.hard = state
-        return StagedRecord(header: RecordHeader(shard, tail.hard, tail.fence, tail.fenceTerm))
-    }
-
-    mutating func set(_ fence: Fence) -> StagedRecord {
-        if !tail.fence.contains(.noVote) { tail.fenceTerm = tail.hard.term }
-        tail.fence = fence.subtracting(.evident)
-        return set(tail.hard)
+        return StagedRecord(header: RecordHeader(shard, tail.hard, tail.fenceTerm))
     }
 
     /// Moves the log's start. The entries above the new start stay if the log has the start's entry with the same term.
@@ -91,7 +86,7 @@ struct ShardLog {
     /// opens with these log records.
     var openingRecords: [StagedRecord] {
         [
-            StagedRecord(header: RecordHeader(shard, written.hard, written.fence, written.fenceTerm)),
+            StagedRecord(header: RecordHeader(shard, written.hard, written.fenceTerm)),
             StagedRecord(written.start, shard, last: written.last, lastTerm: written.lastTerm, keepsSuffix: true),
         ]
     }
@@ -114,7 +109,6 @@ struct ShardLog {
             written.lastTerm = Term(header.previousTerm)
         case .hardState:
             written.hard = HardState(header)
-            written.fence = Fence(savedBits: header.detail)
             written.fenceTerm = Term(header.previousTerm)
         case .lost: preconditionFailure("a mark of lost records outside of a table")
         case .logStart:

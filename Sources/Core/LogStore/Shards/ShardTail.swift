@@ -18,9 +18,7 @@ struct ShardTail {
     /// The memberships above the start, in ascending order.
     var configurations: [(index: LogIndex, membership: Membership)] = []
     var hard = HardState.initial
-    /// The part of the replica's fence that the log keeps over restarts.
-    var fence: Fence = []
-    /// The term in which the fence was set. The node does not use this term. It helps people who examine the log.
+    /// The term in which the last recovery began. The node does not use this term. It helps people who examine the log.
     var fenceTerm = Term.zero
 
     var lastTerm: Term { spans.last?.term ?? start.term }
@@ -93,7 +91,8 @@ struct ShardTail {
 
     /// What a replica learns from this log, which has these holes.
     func recovered(_ holes: [IndexRange]) -> RecoveredState {
-        RecoveredState(
+        let fence: Fence = hard.isRecovering ? .noVote : []
+        return RecoveredState(
             hardState: hard, membership: start.membership, snapshotIndex: start.index, snapshotTerm: start.term,
             termSpans: spans, lastIndex: last, configurationEntries: configurations.map { ($0.index, $0.membership) },
             fence: holes.isEmpty ? fence : fence.union(.noCampaign), holeIndex: holes.first?.from,
@@ -110,7 +109,6 @@ struct ShardTail {
 struct ShardWritten {
     var start = LogStart()
     var hard = HardState.initial
-    var fence: Fence = []
     var fenceTerm = Term.zero
     var last = LogIndex.zero
     var lastTerm = Term.zero

@@ -39,21 +39,11 @@ extension NodeLog {
         return staged.through
     }
 
-    /// Stages the term, vote and commit hint of the shard, together with its fence.
+    /// Stages the hard state of the shard. It also ends a recovery that the log replay has begun, unless it says that
+    /// the replica is recovering.
     @discardableResult
     package mutating func appendHardState(_ state: HardState, shard: ShardID) -> LogSequence {
         stage(logs[slot(shard)].set(state))
-        return staged.through
-    }
-
-    /// Stages what the replica must not do, so that the replica still knows this after a restart. Call this whenever
-    /// the fence changes. This call is also the only way to lift `.noVote`, because the log does not show that a leader
-    /// has sent a recovery grant (see Raft's RaftReplica+Recovering.swift).
-    ///
-    /// `.noCampaign` is not saved, because every start finds the remaining holes again.
-    @discardableResult
-    package mutating func setFence(_ fence: Fence, shard: ShardID) -> LogSequence {
-        stage(logs[slot(shard)].set(fence))
         return staged.through
     }
 

@@ -9,7 +9,7 @@ enum RecordKind: UInt8 {
     case entry = 1
     /// The shard's entries from `index` on are removed.
     case truncation = 2
-    /// The term, vote, commit hint and fence of the shard.
+    /// The `HardState` of the shard.
     case hardState = 3
     /// The shard's log starts after `index`. The record also names the last entry of the log.
     case logStart = 4
@@ -25,7 +25,7 @@ struct RecordHeader {
     static let size = 64
 
     var kind: RecordKind
-    /// Entry, repair: the `EntryKind`. Hard state: `Fence.savedBits`. Lost: 1 if a hard state may be lost.
+    /// Entry, repair: the `EntryKind`. Hard state: 1 if recovering. Lost: 1 if a hard state may be lost.
     var detail: UInt8 = 0
     var shard: ShardID
     var payloadLength: UInt32 = 0
@@ -99,11 +99,11 @@ extension RecordHeader {
         guard Int(shard.rawValue) < ShardSet.capacity else { return nil }
     }
 
-    /// The header of a hard state record, with the hard state and the fence of a shard.
-    init(_ shard: ShardID, _ hard: HardState, _ fence: Fence, _ fenceTerm: Term) {
+    /// The header of a hard state record, with the term in which the shard's last recovery began.
+    init(_ shard: ShardID, _ hard: HardState, _ fenceTerm: Term) {
         let vote = hard.vote.map { UInt64($0.node.rawValue) | UInt64($0.incarnation.rawValue) << 32 }
         self.init(
-            kind: .hardState, detail: fence.savedBits, shard: shard, term: hard.term, index: hard.commit,
+            kind: .hardState, detail: hard.isRecovering ? 1 : 0, shard: shard, term: hard.term, index: hard.commit,
             extra: vote ?? 0, previousTerm: fenceTerm.rawValue)
     }
 }
@@ -113,15 +113,10 @@ extension HardState {
         let vote = record.extra
         let replica = ReplicaID(
             node: NodeID(UInt32(truncatingIfNeeded: vote)), incarnation: Incarnation(UInt32(vote >> 32)))
-        self.init(term: record.term, vote: vote == 0 ? nil : replica, commit: record.index)
+        self.init(
+            term: record.term, vote: vote == 0 ? nil : replica, commit: record.index,
+            isRecovering: record.detail & 1 != 0)
     }
-}
-
-extension Fence {
-    /// The conditions that the log keeps over restarts, as the `detail` of a hard state record.
-    var savedBits: UInt8 { contains(.noVote) ? 1 : 0 }
-
-    init(savedBits: UInt8) { self = savedBits & 1 != 0 ? .noVote : [] }
 }
 
 /// The position of an entry in a segment. It contains the fields of the record header that a read needs.

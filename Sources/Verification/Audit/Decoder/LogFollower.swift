@@ -178,6 +178,9 @@ package final class LogFollower {
     /// The last durable entry of a shard.
     package func last(of shard: ShardID) -> LogIndex { LogIndex(logs[Int(shard.rawValue)].last) }
 
+    /// The term of the last durable entry of a shard.
+    package func lastTerm(of shard: ShardID) -> Term { Term(logs[Int(shard.rawValue)].endTerm) }
+
     /// A durable entry; `nil` if there is none at this index, or if it cannot be read.
     package func entry(of shard: ShardID, at index: LogIndex) -> EntryRef? {
         logs[Int(shard.rawValue)].ref(index.rawValue)

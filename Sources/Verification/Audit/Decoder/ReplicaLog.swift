@@ -64,7 +64,7 @@ struct ReplicaLog {
     private(set) var startTerm: UInt64 = 0
     private var isStarted = false
     /// The term of the last entry, according to its own log record or to the record after it.
-    private var endTerm: UInt64 = 0
+    private(set) var endTerm: UInt64 = 0
     private(set) var hardState = DurableVote()
     var hint: UInt64 { hardState.hint.rawValue }
     /// The highest commit index of a hard state that was not beyond the end of the log. A higher one refers to lost

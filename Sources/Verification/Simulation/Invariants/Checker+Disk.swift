@@ -1,6 +1,7 @@
 import SuanpanAudit
 import SuanpanClearingModel
 import SuanpanFileFormats
+import SuanpanRaft
 import SuanpanWire
 
 // Checks what is written to the disks.
@@ -37,6 +38,12 @@ extension Checker {
                     term: record.term, previousTerm: record.kind == .entry ? record.previousTerm : nil,
                     kind: record.detail, checksum: record.checksum, payload: known?.payload ?? arena.keep(payload)))
         }
+        if known == nil, record.detail == EntryKind.configuration.rawValue,
+            let membership = try? Membership(decoding: Slab(copying: payload))
+        {
+            let proposed = ProposedMembership(index: record.index, term: record.term, membership: membership)
+            proposedMemberships[shard].append(proposed)
+        }
         return details
     }
 
@@ -45,6 +52,7 @@ extension Checker {
         guard case .segment(let number) = file, let track = track(node) else { return }
         track.log.synced(segment: number)
         track.rememberVotes()
+        for shard in shards where violation == nil { checkSuccession(in: shard) }
     }
 
     package func renamed(_ node: NodeID, to: FileName) {

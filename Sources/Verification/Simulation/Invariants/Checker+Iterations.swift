@@ -148,6 +148,7 @@ extension Checker {
                     term: term, committedIn: iteration.raft.term, modelHash: replay.runningHash(of: shard)))
         }
         let term = references[shard.position][index].term
+        proposedMemberships[shard.position].removeAll { $0.index <= index || $0.term < term }
         let earlier =
             index < iteration.raft.membershipIndex ? iteration.track.memberships[shard.position]?.membership : nil
         if iteration.raft.role == .leader {

@@ -8,11 +8,11 @@ extension Checker {
 
     /// Treats a node as undamaged again when nothing is wrong with it any more. Its process must know of no hole and
     /// must not be recovering, and no checkpoint may be damaged. Its log, as the audit's decoder reads it, must have
-    /// every entry and every durable vote.
+    /// every entry, every durable vote, and the end of every recovery.
     func checkRepair(_ track: NodeTrack) {
         let groups = track.last.compactMap { $0 }
         guard track.isDamaged, !track.files.isHarmed, !groups.isEmpty,
-            groups.allSatisfy({ $0.raft.fence.isEmpty && $0.raft.hole == nil }),
+            groups.allSatisfy({ $0.raft.fence.isEmpty && $0.raft.hole == nil && !track.isRecovering(in: $0.shard) }),
             shards.allSatisfy({ isLogIntact($0, track) }), areRunsIntact(track), hasIdentity(track)
         else { return }
         track.isDamaged = false

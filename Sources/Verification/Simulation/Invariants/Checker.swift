@@ -59,11 +59,14 @@ package final class Checker {
     var map: ClusterMap
     /// For each shard, the newest committed membership.
     var members: [Membership]
+    /// For each shard, the memberships that may follow it, in the order in which they were written.
+    var proposedMemberships: [[ProposedMembership]]
     var intervals = 0
     var isOver = false
 
     var electionSafety: ElectionSafety
     var electedByQuorum = ElectedByQuorum()
+    var successorCanWin = SuccessorCanWin()
     var leaderAppendOnly = LeaderAppendOnly()
     var logMatching = LogMatching()
     var leaderCompleteness = LeaderCompleteness()
@@ -135,6 +138,7 @@ package final class Checker {
         members = topology.placements.map { placement in
             Membership(voters: placement.nodes.map { ReplicaID(node: $0, incarnation: .first) })
         }
+        proposedMemberships = Array(repeating: [], count: count)
         electionSafety = ElectionSafety(shards: count)
         equalStates = EqualStates(shards: count)
         creditStreamOrder = CreditStreamOrder(shards: count)
@@ -152,7 +156,7 @@ package final class Checker {
             realTimeOrder, boundedMemory, notifiedPayments, equalReports, netPositions, closedWindows, prefundedOnly,
             settledOnce, moneyAtCentralBank, onlyPartiesLearn, rightsAtAcceptance, timeoutsRun, identifiersStay,
             blocksHold, equalSortedRuns, sortedRunsComplete, keptEntries, mapConverges, oneHistory,
-            recoveryMakesNoMoney, noLostUpdate,
+            recoveryMakesNoMoney, noLostUpdate, successorCanWin,
         ]
         return Coverage(rows: (invariants + products.all).map { $0.coverage })
     }

@@ -134,6 +134,12 @@ final class NodeTrack {
         return !hasBegun[shard]
     }
 
+    /// Whether the replica would be recovering after a power cut: its hard state says so, or it has no term yet.
+    func isRecovering(in shard: ShardID) -> Bool {
+        let durable = log.vote(of: shard)
+        return durable.isRecovering || durable.term == .zero
+    }
+
     /// Remembers the last entries of the log, because the disk is about to be damaged. Those that wait for their sync
     /// count too: damage right before them hides them from the next scan.
     func noteHeld() {

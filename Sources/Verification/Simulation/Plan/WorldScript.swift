@@ -3,6 +3,10 @@
 package enum WorldScript: String, CaseIterable, Sendable {
     /// A leader crashes while only its own log has its removal. Nobody else can win the next election.
     case leaderRemovesItself
+    /// A learner with a slow disk replaces a dead voter, and restarts at its promotion. The shard needs its vote.
+    case promotedLearnerRestarts
+    /// A learner's promotion reaches only the leader's disk. The next leader reaches only the learner, and dies.
+    case learnerHasNewestLog
     /// A removed replica is added again, under a leader that remembers what it had acknowledged.
     case replicaReturnsAtOnce
     /// A leader returns after two elections, with more uncommitted entries than its successors have written.
@@ -68,7 +72,7 @@ extension WorldParameters {
             spares = 2
             machineNames = ["m1", "m2", "m3", "m1", "m3"]
         case .rehearsalLeavesDisk: hasBackup = true
-        case .leaderInheritsMove: spares = 1
+        case .leaderInheritsMove, .promotedLearnerRestarts, .learnerHasNewestLog: spares = 1
         case .holeEndsLog, .backupFillsHole:
             shards = 2
             segmentBytes = 8 << 20

@@ -17,6 +17,8 @@ extension World {
             try waitForDecisions(50)
             switch script {
             case .leaderRemovesItself: try crashLeavingLeader()
+            case .promotedLearnerRestarts: try restartPromotedLearner()
+            case .learnerHasNewestLog: try leaveNewestLogToLearner()
             case .daysCloseOutOfOrder: try closeDaysOutOfOrder()
             case .withdrawalsAreLost: try loseWithdrawals()
             case .survivorLacksRuns: try loseDisksDuringRefill()
@@ -188,6 +190,50 @@ extension World {
         }
         for machine in machines { crash(machine, power: true, downFor: 100_000) }
         successor.diskStalledUntil = 0
+    }
+
+    /// Aims at the directory, whose log is so short that a learner without any acknowledgement is not far behind.
+    private func restartPromotedLearner() throws(MissedEvent) {
+        let (dead, spare) = (machines[2], machines[3])
+        add([spare], after: 1_000, rebalance: false)
+        try wait("the spare has joined") { spare.engine?.isRunning == true }
+        crash(dead, power: false, downFor: nil)
+        mapEditor.append(.decommission([dead.node]), as: .decommission)
+        try wait("the shard has moved, and the directory is next") { votes(spare, in: shard) }
+        spare.syncDelay = 1_000_000
+        try wait("the learner is promoted") {
+            machines.prefix(2).contains { $0.engine?.membership(of: .directory).voters.count == 4 }
+        }
+        crash(spare, power: true, downFor: 1_000)
+        spare.syncDelay = 0
+        try wait("the dead voter is removed") { !votes(dead, in: .directory) }
+    }
+
+    private func leaveNewestLogToLearner() throws(MissedEvent) {
+        let first = try waitForLeader()
+        let learner = machines[3]
+        add([learner], after: 1_000, rebalance: false)
+        mapEditor.append(.decommission([machines[(first.position + 1) % 3].node]), as: .decommission)
+        try wait("the learner is promoted") { first.engine?.membership(of: shard).voters.count == 4 }
+        separate(first, from: machines)
+        try wait("the leader's disk has the promotion") {
+            raft(on: first).map { $0.durableIndex >= $0.membershipIndex } ?? false
+        }
+        crash(first, power: true, downFor: nil)
+        let second = try waitForLeader()
+        let term = raft(on: second)!.term
+        separate(second, from: machines.filter { $0 !== learner })
+        try wait("the learner's disk has an entry of the second leader") {
+            checker.track(learner.node)?.log.lastTerm(of: shard) == term
+        }
+        crash(second, power: true, downFor: nil)
+        reconnect()
+        // What the second leader has sent to the voters must still not arrive.
+        separate(second, from: machines)
+        start(first)
+        try wait("the learner leads") { raft(on: learner)?.role == .leader }
+        try wait("a voter leads") { machines.prefix(3).contains { raft(on: $0)?.role == .leader } }
+        try waitForDecisions(20)
     }
 
     private func takeReplicaBack() throws(MissedEvent) {

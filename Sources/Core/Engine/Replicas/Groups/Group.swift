@@ -67,20 +67,14 @@ final class Group {
     var checkpointSegment: UInt64 = 0
     /// The day of the last checkpoint, or of the replica's start.
     var checkpointDay = BusinessDay(rawValue: 0)
-    /// The replica's fence as last written to the log.
-    var savedFence: Fence
     /// The date that an operator has confirmed; see `awaitsDate`.
     var confirmedDate: BusinessDay?
 
-    init(
-        wanted: [NodeID], raft: RaftReplica, head: SnapshotHead, ledger: GroupLedger, savedFence: Fence,
-        runs: SortedRunStore
-    ) {
+    init(wanted: [NodeID], raft: RaftReplica, head: SnapshotHead, ledger: GroupLedger, runs: SortedRunStore) {
         shard = raft.group
         self.wanted = wanted
         self.raft = raft
         self.head = head
-        self.savedFence = savedFence
         commit = max(head.index, raft.commit)
         switch ledger {
         case .clearing(let ledger): boundMachine = .clearing(ClearingShard(of: self, ledger: ledger, runs: runs))
