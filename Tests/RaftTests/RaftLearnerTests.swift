@@ -4,7 +4,7 @@ import Testing
 
 @Suite("Raft: a learner never leaves its group without a leader")
 struct RaftLearnerTests {
-    private static let (one, two, three) = (replica(1), replica(2), replica(3))
+    private static let (one, two) = (replica(1), replica(2))
 
     /// Lets time pass, while the disk of `stalled` completes no write.
     private func run(_ cluster: ReplicaGroup, milliseconds: Int, stalled: ReplicaID) {
@@ -33,7 +33,8 @@ struct RaftLearnerTests {
         // The entries become durable, and the end of the recovery does not.
         cluster.sync(learner, cluster.disk(voters + 1).pending.count - 1)
         run(cluster, milliseconds: 100, stalled: learner)
-        #expect(cluster[learner].durableIndex == cluster[1].lastIndex && cluster.disk(voters + 1).hardState.isRecovering)
+        #expect(
+            cluster[learner].durableIndex == cluster[1].lastIndex && cluster.disk(voters + 1).hardState.isRecovering)
         #expect(cluster.change(1, .promote(learner)) == .refused(.behind(Int(cluster[1].lastIndex.rawValue))))
 
         cluster.settle()
@@ -45,23 +46,12 @@ struct RaftLearnerTests {
         #expect(cluster.leader != nil && cluster[1].commit >= promotion)
     }
 
-    /// Replica 1 has written the learner's promotion to its own disk only. Replica 3 has won the next term, has reached
-    /// only the learner, and is dead. With five voters, replica 5 is dead too.
+    /// Replica 3 has left the newest log to the learner, and is dead. With five voters, replica 5 is dead too.
     private func strand(_ learner: ReplicaID, voters: UInt32, seed: UInt64 = 1) -> ReplicaGroup {
         let cluster = ReplicaGroup(voters: (1...voters).map { replica($0) }, learners: [learner], seed: seed)
         cluster.elect(1)
-        cluster.change(1, .promote(learner))
-        cluster.settle(partitioned: [Self.one])
-        for node in cluster.nodes { cluster.crash(node.id) }
-        for node in cluster.nodes.dropFirst() { cluster.restart(node.id) }
-        cluster.electOnly(3)
-        cluster.network.removeAll { $0.to != learner }
-        cluster.deliverAll()
-        cluster.sync(learner)
-        cluster.crash(Self.three)
+        cluster.leaveNewestLog(to: learner, from: 3)
         if voters == 5 { cluster.crash(replica(5)) }
-        cluster.network.removeAll()
-        cluster.restart(Self.one)
         #expect(cluster[1].membership.isVoter(learner) && cluster[learner].membership.isLearner(learner))
         #expect(cluster[learner].lastTerm > cluster[1].lastTerm && cluster[1].lastIndex > cluster[2].lastIndex)
         return cluster
@@ -129,5 +119,23 @@ struct RaftLearnerTests {
         cluster.crash(Self.one)
         cluster.run(.seconds(5))
         #expect(cluster[learner].role == .follower)
+    }
+}
+
+extension ReplicaGroup {
+    /// Replica 1, the leader, writes the learner's promotion to its own disk only, and all replicas restart. Then
+    /// `successor` wins the next term, reaches only the learner, and dies.
+    func leaveNewestLog(to learner: ReplicaID, from successor: UInt32) {
+        change(1, .promote(learner))
+        settle(partitioned: [replica(1)])
+        for node in nodes { crash(node.id) }
+        for node in nodes.dropFirst() { restart(node.id) }
+        electOnly(successor)
+        network.removeAll { $0.to != learner }
+        deliverAll()
+        sync(learner)
+        crash(replica(successor))
+        network.removeAll()
+        restart(replica(1))
     }
 }

@@ -14,6 +14,7 @@ final class RandomSchedule {
     private(set) var committed: [UInt64: (term: Term, payload: Slab)] = [:]
     private(set) var highestCommitted = LogIndex.zero
     private(set) var elections = 0
+    private(set) var learnerElections = 0
     private var leaders: [Term: ReplicaID] = [:]
     private var votes: [[UInt64]: ReplicaID] = [:]
     private var known: [[UInt64]: (previousTerm: Term, payload: Slab)] = [:]
@@ -62,6 +63,7 @@ final class RandomSchedule {
             if let other = leaders[term], other != id { fail("term \(term) has two leaders, \(other) and \(id)") }
             leaders[term] = id
             checkCompleteness(id, raft)
+            if raft.membership.isLearner(id) { learnerElections += 1 }
         case .persistEntries(let entries, _): for entry in entries { checkMatching(entry, raft) }
         case .persistTruncate(let index, _, _):
             if index <= commits[id, default: .zero] { fail("\(id): truncated the committed \(index)") }
@@ -244,6 +246,10 @@ final class RandomSchedule {
             let isNew = id == victim && losses > 0 && cluster.disk(id.node.rawValue).hardState.term == .zero
             cluster.restart(id, fence: isNew ? .noVote : [])
         }
+        noteStart(id)
+    }
+
+    private func noteStart(_ id: ReplicaID) {
         // The commit index, and a term that was not durable yet, may start lower; from there they only rise again.
         commits[id] = cluster[id].commit
         terms[id] = cluster[id].term
@@ -258,6 +264,16 @@ final class RandomSchedule {
         if case .remove = change, victim != nil, id == leader { return }
         if case .remove = change, victim != nil, membership.voters.count <= 3 { return }
         cluster.change(leader.node.rawValue, change)
+    }
+
+    /// Brings about what random steps reach too rarely: only a learner can win the next election.
+    func strandLearner() {
+        let learner = replicas[replicas.count - 1]
+        cluster.elect(1)
+        cluster.change(1, .addLearner(learner))
+        cluster.run(.milliseconds(200))
+        cluster.leaveNewestLog(to: learner, from: 2)
+        for id in replicas where cluster.isUp(id) { noteStart(id) }
     }
 
     /// All faults end: there must be a leader, and new work must be committed.
@@ -323,5 +339,21 @@ struct RandomScheduleTests {
             #expect(schedule.problems.isEmpty, "seed \(seed): \(schedule.problems)")
         }
         #expect(damages > 10 && losses > 2)
+    }
+
+    @Test("the same where a learner has the newest log at first", arguments: 0..<8)
+    func learners(part: Int) {
+        var (learnerElections, losses) = (0, 0)
+        for seed in 0..<50 {
+            let seed = UInt64(part * 50 + seed + 1)
+            let schedule = RandomSchedule(seed: seed, damagesDisk: true)
+            schedule.strandLearner()
+            for _ in 0..<1_500 where schedule.problems.isEmpty { schedule.step() }
+            if schedule.problems.isEmpty { schedule.heal() }
+            learnerElections += schedule.learnerElections
+            losses += schedule.losses
+            #expect(schedule.problems.isEmpty, "seed \(seed): \(schedule.problems)")
+        }
+        #expect(learnerElections > 5 && losses > 2)
     }
 }

@@ -41,7 +41,7 @@ package struct HardState: Hashable, Sendable, CustomStringConvertible {
     /// A hint that is saved now and then: everything up to here was committed when it was written.
     package var commit: LogIndex
     /// Whether the replica has `Fence.noVote`. Votes and acknowledgements wait for the hard state. So whoever gets one
-    /// knows that its sender will not be recovering after a restart.
+    /// knows that its sender will not be recovering after a restart. A log without a term always starts as recovering.
     package var isRecovering: Bool
 
     package init(term: Term, vote: ReplicaID?, commit: LogIndex, isRecovering: Bool = false) {
@@ -120,7 +120,7 @@ package struct RecoveredState: Sendable {
     package var lastIndex: LogIndex
     /// Membership entries of the log after the snapshot, in ascending order.
     package var configurationEntries: [(LogIndex, Membership)]
-    /// If this has `.noVote` and the hard state is not recovering yet, the replica saves it before anything else.
+    /// If this has `.noVote` and the hard state is not recovering yet, Raft's first write saves that.
     package var fence: Fence
     /// First index whose entry cannot be read, if `fence` contains `.noCampaign`.
     package var holeIndex: LogIndex?

@@ -37,13 +37,13 @@ extension RaftReplica {
         startPreVote(&effects)
     }
 
-    /// Whether this replica may campaign: it has no fence, its disk responds, and it is a voter. Two other replicas may
-    /// be the only ones that can win, so they campaign too. Neither counts itself for a vote, a commit or a read, and
-    /// both hand over after their first commit.
+    /// Whether this replica may campaign: it has no fence, its disk responds, and it is a voter.
     ///
+    /// Two kinds of non-voters campaign too, because nobody else may be able to win. They do not count themselves for a
+    /// vote, a commit or a read, and they hand over after their first commit:
     /// - A leader that removes itself, until this change is committed (thesis §4.2.2). Only its log may have it.
-    /// - A learner that has refused a candidate for an older log. That candidate has a promotion which was never
-    ///   committed, and so it may need the learner's vote (docs/internals/decisions/0065-electable-on-disk.md).
+    /// - A learner that has refused a candidate for an older log. That candidate takes the learner for a voter, and may
+    ///   need its vote (docs/internals/decisions/0065-electable-on-disk.md).
     var mayCampaign: Bool {
         let isLeaving = memberships.currentIndex > commit && memberships.previous.isVoter(me)
         let isNeeded = hasRefusedOlderLog && memberships.current.isLearner(me)

@@ -31,8 +31,8 @@ import SuanpanClearingModel
 // because its only link is to the replica that forgot. So three voters cannot continue if one is dead and one is
 // recovering: the dead one may have been elected with the forgotten vote. They continue when it comes back.
 //
-// The fence is part of the hard state. So the first acknowledgement after a grant waits until the end of the recovery
-// is durable, and a leader promotes a learner only after an acknowledgement.
+// `Fence.noVote` is part of the hard state. So the first acknowledgement after a grant waits until the end of the
+// recovery is durable, and a leader promotes a learner only after an acknowledgement.
 //
 // Every boot has another nonce, so that the grant for an earlier boot does not end this recovery.
 extension RaftReplica {

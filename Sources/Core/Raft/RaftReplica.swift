@@ -283,7 +283,8 @@ package struct RaftReplica: Sendable {
 
     // MARK: - Shared by the roles
 
-    var hardStateIsDurable: Bool { !hardStateChanged && durability.completed >= hardStateSequence }
+    /// Whether a restart would find the present term, vote and `Fence.noVote`.
+    package var hardStateIsDurable: Bool { !hardStateChanged && durability.completed >= hardStateSequence }
 
     mutating func observe(_ now: MonotonicTime, _ wall: WallTime) {
         self.wall = wall

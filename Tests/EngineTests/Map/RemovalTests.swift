@@ -82,6 +82,32 @@ struct RemovalTests {
         try scenario.expectKnown(kept, at: 1)
     }
 
+    @Test("is recovering if it wakes on an old image, because it may have been a voter since")
+    func oldImage() throws {
+        let scenario = try Scenario(shards: 1)
+        let (cluster, old) = (scenario.cluster, scenario.machine(1))
+        try scenario.addNodes()
+        try scenario.decommission(1)
+        try scenario.awaitRest()
+        let image = old.disk.copy()
+        try scenario.add([.sample(1)])
+        try scenario.decommission(4)
+        try scenario.awaitRest()
+        // A leader would notice the shorter log by itself, so the node that stays must be a follower.
+        scenario.operate(.transferLeadership(shard: shard, to: NodeID(3)), shard: shard)
+        try cluster.require(cluster.leader(of: shard) == NodeID(3))
+        let decided = try scenario.pay(1...3)
+        cluster.kill(old.node)
+        cluster.kill(NodeID(3))
+        old.disk = image
+        cluster.start(old.node)
+        try cluster.require(old.has(.oldImage) && old.engine?.inspectedGroups == 2)
+        #expect(!cluster.reaches(cluster.leader(of: shard) != nil, within: 3_000))
+        cluster.start(NodeID(3))
+        try scenario.awaitRest()
+        try scenario.expectKnown(decided, at: 1)
+    }
+
     @Test("holds back no segment of a node that has other replicas")
     func segments() throws {
         let scenario = try Scenario(shards: 1, configure: SnapshotTests.small)

@@ -85,6 +85,27 @@ struct SnapshotTests {
         scenario.expectKnown(kept.suffix(20))
     }
 
+    @Test("wait until the hard state of their replica is durable")
+    func waitsForHardState() throws {
+        let (scenario, cluster, dead, _) = try Self.lagging()
+        // The replica has to save a new term.
+        let heir = try #require(cluster.running.first { $0.node != cluster.leader(of: ShardID(1)) }?.node)
+        scenario.operate(.transferLeadership(shard: ShardID(1), to: heir), shard: ShardID(1))
+        try cluster.require(cluster.leader(of: ShardID(1)) == heir)
+        let machine = cluster.machine(dead)
+        machine.log = []
+        machine.delaysDisk = { [unowned machine] in
+            guard case .sync(.segment) = $0 else { return false }
+            return machine.engine?.isRunning == true
+        }
+        cluster.start(dead)
+        try cluster.require(machine.disk.names.contains { if case .snapshotIncoming = $0 { true } else { false } })
+        #expect(!cluster.reaches(machine.has(.snapshotApplied), within: 3_000))
+        machine.delaysDisk = { _ in false }
+        cluster.performDelayed(machine)
+        cluster.expect(machine.has(.snapshotApplied) && cluster.isLevel, within: 20_000)
+    }
+
     @Test("leave a replica without the bodies: as leader it checks duplicates with its peers, never wrongly")
     func bodiesFromPeers() throws {
         let (scenario, cluster, dead, kept) = try Self.lagging()

@@ -169,7 +169,7 @@ import Testing
         #expect(raft.term == Term(5) && raft.fence.isEmpty)
     }
 
-    /// A crash came before the first hard state of a new disk, which says that the replica is recovering.
+    /// A snapshot is installed only after a hard state is durable. So the log was lost, and perhaps a vote.
     @Test func aSnapshotOnALogWithoutATermLeavesTheReplicaRecovering() throws {
         let harness = LogHarness.fresh()
         receive(9, harness, term: 5)

@@ -27,6 +27,18 @@ extension Replicas {
         context.emit(
             .oldImage, ["peer": "\(witness.node)", "action": "if a shard then has no leader: suanpan admin recover"])
         for group in groups.all { raft(of: group) { $0.distrustDisk(&$1) } }
+        if phase != .starting { fenceSleepingReplicas() }
+    }
+
+    /// A replica that sleeps in an old image may have been a voter since. So it must be recovering when it wakes.
+    /// Call this after the replicas that are awake have been fenced.
+    func fenceSleepingReplicas() {
+        for shard in log.shards where groups[shard] == nil {
+            var state = log.hardState(of: shard)
+            guard state.term > .zero, !state.isRecovering else { continue }
+            state.isRecovering = true
+            log.appendHardState(state, shard: shard)
+        }
         fencedAt = log.appendedThrough
     }
 

@@ -143,7 +143,7 @@ extension Replicas {
         loading = []
         context.phase = .running
         context.emit(.recovered, ["replica": "\(me)", "groups": "\(groups.all.count)"])
-        if isOldImage { fencedAt = log.appendedThrough }
+        if isOldImage { fenceSleepingReplicas() }
         for peer in links.peers { compareReplicas(with: peer) }
         raise(.nodeHeartbeatDue)
     }

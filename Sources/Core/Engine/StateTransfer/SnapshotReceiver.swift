@@ -125,12 +125,12 @@ final class SnapshotReceiver: NodePart {
     // MARK: Installation
 
     /// Turns the received snapshot into a checkpoint. If the group is writing another checkpoint, the snapshot waits
-    /// for it.
+    /// for it. It also waits for the hard state: a snapshot would hide from the next start why a replica is recovering.
     func finish() {
         guard let current = transfer, let ledger = current.content.ledger,
             current.written == current.content.totalBytes,
             !current.isFinishing, let group = replicas.groups[current.shard], !group.isCheckpointing,
-            group.waitingCheckpoint == nil
+            group.waitingCheckpoint == nil, group.raft.hardStateIsDurable
         else { return }
         guard wants(current.head, group) else { return dropOvertaken() }
         transfer!.isFinishing = true

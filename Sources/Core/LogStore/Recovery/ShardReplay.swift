@@ -298,7 +298,7 @@ struct ShardReplay {
             // have these entries now, votes may be lost too. So the hard state keeps its lower term. Raft sees that the
             // checkpoint has a later term, and the replica does not vote.
             if checkpoint.isSnapshot, checkpoint.term > tail.hard.term {
-                // A replica on a new disk is recovering. The snapshot may have overtaken the write that says so.
+                // A snapshot is installed only after the hard state is durable. So a log without a term was lost.
                 if tail.hard.term == .zero { tail.hard.isRecovering = true }
                 tail.hard.term = checkpoint.term
                 tail.hard.vote = nil

@@ -39,8 +39,7 @@ extension NodeLog {
         return staged.through
     }
 
-    /// Stages the hard state of the shard. It also ends a recovery that the log replay has begun, unless it says that
-    /// the replica is recovering.
+    /// Stages the hard state of the shard. It replaces the whole last one, also an `isRecovering` that replay has set.
     @discardableResult
     package mutating func appendHardState(_ state: HardState, shard: ShardID) -> LogSequence {
         stage(logs[slot(shard)].set(state))

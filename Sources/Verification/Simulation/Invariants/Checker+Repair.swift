@@ -8,11 +8,11 @@ extension Checker {
 
     /// Treats a node as undamaged again when nothing is wrong with it any more. Its process must know of no hole and
     /// must not be recovering, and no checkpoint may be damaged. Its log, as the audit's decoder reads it, must have
-    /// every entry, every durable vote, and the end of every recovery.
+    /// every entry, every durable vote, and the end of its recovery wherever it is a voter.
     func checkRepair(_ track: NodeTrack) {
         let groups = track.last.compactMap { $0 }
         guard track.isDamaged, !track.files.isHarmed, !groups.isEmpty,
-            groups.allSatisfy({ $0.raft.fence.isEmpty && $0.raft.hole == nil && !track.isRecovering(in: $0.shard) }),
+            groups.allSatisfy({ $0.raft.fence.isEmpty && $0.raft.hole == nil }),
             shards.allSatisfy({ isLogIntact($0, track) }), areRunsIntact(track), hasIdentity(track)
         else { return }
         track.isDamaged = false
@@ -30,6 +30,7 @@ extension Checker {
         let found = track.log.vote(of: shard)
         let remembered = track.durableVotes[shard.position]
         guard found.term == remembered.term, found.vote == remembered.vote else { return false }
+        if members[shard.position].isVoter(track.replica), track.isRecovering(in: shard) { return false }
         var index = track.log.start(of: shard).next
         while index <= track.log.last(of: shard) {
             guard let entry = track.log.entry(of: shard, at: index), !entry.isDamaged else { return false }

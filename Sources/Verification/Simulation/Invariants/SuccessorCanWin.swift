@@ -1,8 +1,9 @@
 import SuanpanClearingModel
 import SuanpanRaft
 
-/// Starts real Raft replicas from what the disks have synced, as after a power cut, and lets them hold an election.
-/// So it finds a shard that one death would stop, although that death does not happen in this world.
+/// Lets real Raft replicas hold an election, with three things from what their disks have synced: the order of their
+/// logs, their uncommitted memberships, and who is recovering. So it finds a shard that one death would stop, although
+/// that death does not happen in this world. Damaged disks take no part: they count as dead.
 struct SuccessorCanWin: Invariant {
     static let rule =
         "whichever voters the fault budget still lets die, the others can elect a leader from their durable state "
@@ -75,17 +76,17 @@ struct SuccessorCanWin: Invariant {
     ) -> Bool {
         for effect in effects {
             var following: [RaftEffect] = []
-            var actor = position
+            var source = position
             switch effect {
             case .becameLeader: return true
-            case .persistHardState(_, let sequence): replicas[actor].persisted(through: sequence, now: now, &following)
+            case .persistHardState(_, let sequence): replicas[source].persisted(through: sequence, now: now, &following)
             case .send(let message):
                 guard let receiver = replicas.firstIndex(where: { $0.me == message.to }) else { continue }
-                actor = receiver
-                replicas[actor].step(message, now: now, wall: .zero, &following)
+                source = receiver
+                replicas[source].step(message, now: now, wall: .zero, &following)
             default: continue
             }
-            if carryOut(following, of: actor, among: &replicas, now: now) { return true }
+            if carryOut(following, of: source, among: &replicas, now: now) { return true }
         }
         return false
     }
@@ -120,8 +121,8 @@ extension Checker {
         let isPlain = proposed.isEmpty && !committed.voters.contains { track($0.node)?.isRecovering(in: shard) ?? true }
         guard !isPlain, references[shard.position].committed > .zero else { return }
         let memberships = [committed] + proposed.map(\.membership)
-        let voters = Set(memberships.flatMap(\.voters)).sorted()
-        let tracks = voters.compactMap { trackWithinBudget(of: $0, in: shard) }
+        let voters = Set(memberships.flatMap(\.voters))
+        let tracks = voters.sorted().compactMap { trackWithinBudget(of: $0, in: shard) }
         let budget = memberships.map { $0.voters.count - $0.quorum }.min() ?? 0
         let deaths = budget - (voters.count - tracks.count)
         guard deaths > 0 else { return }

@@ -6,6 +6,7 @@ package enum WorldScript: String, CaseIterable, Sendable {
     /// A learner with a slow disk replaces a dead voter, and restarts at its promotion. The shard needs its vote.
     case promotedLearnerRestarts
     /// A learner's promotion reaches only the leader's disk. The next leader reaches only the learner, and dies.
+    /// In some worlds it loses its disk too, or the learner is a replica that was removed before.
     case learnerHasNewestLog
     /// A removed replica is added again, under a leader that remembers what it had acknowledged.
     case replicaReturnsAtOnce

@@ -165,9 +165,7 @@ extension World {
             moveVictims(fault)
             guard let victim = victim(&random), isHeldByOthers(victim) else { return }
             strikes(.emptied)
-            // A snapshot without a log looks like a crash during its installation.
-            let isLogOnly = random.oneIn(2) && checker.track(victim.node)?.hasSnapshots == false
-            empty(victim, downFor: fault.lasts, isLogOnly: isLogOnly)
+            empty(victim, downFor: fault.lasts, isLogOnly: random.oneIn(2))
         case .restart: for one in machines { rollingRestart(one, fault, &random) }
         case .transfer:
             let shard = ShardID(UInt16(random.below(UInt64(parameters.shards + 1))))

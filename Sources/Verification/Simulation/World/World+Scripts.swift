@@ -210,10 +210,8 @@ extension World {
     }
 
     private func leaveNewestLogToLearner() throws(MissedEvent) {
+        let learner = try addLearner(wasRemoved: parameters.draws.pick("the learner was removed", [false, true]))
         let first = try waitForLeader()
-        let learner = machines[3]
-        add([learner], after: 1_000, rebalance: false)
-        mapEditor.append(.decommission([machines[(first.position + 1) % 3].node]), as: .decommission)
         try wait("the learner is promoted") { first.engine?.membership(of: shard).voters.count == 4 }
         separate(first, from: machines)
         try wait("the leader's disk has the promotion") {
@@ -226,14 +224,28 @@ extension World {
         try wait("the learner's disk has an entry of the second leader") {
             checker.track(learner.node)?.log.lastTerm(of: shard) == term
         }
+        // What the second leader has sent to the voters must never arrive.
+        for (_, number, _) in second.wires { if let wire = wires[number] { reset(wire, halfOpen: false) } }
         crash(second, power: true, downFor: nil)
+        if parameters.draws.pick("the second leader loses its disk", [false, true]) { wipe(second, downFor: 1_000) }
         reconnect()
-        // What the second leader has sent to the voters must still not arrive.
-        separate(second, from: machines)
         start(first)
         try wait("the learner leads") { raft(on: learner)?.role == .leader }
-        try wait("a voter leads") { machines.prefix(3).contains { raft(on: $0)?.role == .leader } }
+        try wait("a voter leads") { machines.contains { $0 !== learner && raft(on: $0)?.role == .leader } }
         try waitForDecisions(20)
+    }
+
+    /// Begins to move a follower's replica, and returns the machine that gets it.
+    private func addLearner(wasRemoved: Bool) throws(MissedEvent) -> Machine {
+        let leader = try waitForLeader()
+        let (follower, spare) = (machines[(leader.position + 1) % 3], machines[3])
+        add([spare], after: 1_000, rebalance: false)
+        mapEditor.append(.decommission([follower.node]), as: .decommission)
+        guard wasRemoved else { return spare }
+        try wait("the replica is removed") { raft(on: follower) == nil }
+        mapEditor.append(.keep([follower.node]), as: .cancel)
+        mapEditor.append(.decommission([spare.node]), as: .decommission)
+        return follower
     }
 
     private func takeReplicaBack() throws(MissedEvent) {
