@@ -82,29 +82,32 @@ struct RemovalTests {
         try scenario.expectKnown(kept, at: 1)
     }
 
-    @Test("is recovering if it wakes on an old image, because it may have been a voter since")
+    @Test("is recovering if its disk is an old image, because it may have been a voter since")
     func oldImage() throws {
         let scenario = try Scenario(shards: 1)
         let (cluster, old) = (scenario.cluster, scenario.machine(1))
-        try scenario.addNodes()
-        try scenario.decommission(1)
+        try scenario.perform(.add([cluster.addMachine()], rebalance: true))
         try scenario.awaitRest()
+        // The node keeps one of its two replicas, so its log goes on growing.
+        let kept = try #require(cluster.census?.map).shards(of: old.node)
+        try #require(kept.count == 1)
         let image = old.disk.copy()
-        try scenario.add([.sample(1)])
-        try scenario.decommission(4)
-        try scenario.awaitRest()
-        // A leader would notice the shorter log by itself, so the node that stays must be a follower.
-        scenario.operate(.transferLeadership(shard: shard, to: NodeID(3)), shard: shard)
-        try cluster.require(cluster.leader(of: shard) == NodeID(3))
         let decided = try scenario.pay(1...3)
+        #expect(scenario.perform(.cutOff(WindowID(2)))?.result == .done)
+        cluster.run(milliseconds: 500)
         cluster.kill(old.node)
-        cluster.kill(NodeID(3))
         old.disk = image
         cluster.start(old.node)
-        try cluster.require(old.has(.oldImage) && old.engine?.inspectedGroups == 2)
-        #expect(!cluster.reaches(cluster.leader(of: shard) != nil, within: 3_000))
-        cluster.start(NodeID(3))
+        try cluster.require(old.has(.oldImage))
+        cluster.run(milliseconds: 1_100)
         try scenario.awaitRest()
+        let removed = try #require(scenario.log(of: old).first { !kept.contains($0.shard) })
+        #expect(removed.raft.hardState.isRecovering && old.engine?.inspectedGroups == 1)
+
+        // It recovers when the map wants it again.
+        try scenario.decommission(4)
+        try scenario.awaitRest()
+        cluster.expect(cluster.isVoter(old.replica, of: removed.shard))
         try scenario.expectKnown(decided, at: 1)
     }
 
