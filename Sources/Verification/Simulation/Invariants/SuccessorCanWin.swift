@@ -20,8 +20,8 @@ struct SuccessorCanWin: Invariant {
         let proposed: Membership?
 
         var description: String {
-            "\(replica) has a log newer than \(rank) others" + (proposed.map { ", with \($0)" } ?? "")
-                + (isRecovering ? ", and is recovering" : "")
+            let membership = proposed.map { ", with \($0)" } ?? ""
+            return "\(replica) has a log newer than \(rank) others\(membership)\(isRecovering ? ", recovering" : "")"
         }
     }
 
