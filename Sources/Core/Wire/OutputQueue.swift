@@ -76,3 +76,22 @@ public struct OutputQueue {
         closed.append(.bytes(open.take()))
     }
 }
+
+extension OutputQueue.Part {
+    /// Copies of at most `size` bytes each, or the part itself if it is not larger.
+    package func pieces(of size: Int) -> [OutputQueue.Part] {
+        guard count > size else { return [self] }
+        return withUnsafeBytes { bytes in
+            stride(from: 0, to: bytes.count, by: size).map { start in
+                Self.bytes(Array(bytes[start..<min(start + size, bytes.count)]))
+            }
+        }
+    }
+
+    package func withUnsafeBytes<Value>(_ body: (UnsafeRawBufferPointer) -> Value) -> Value {
+        switch self {
+        case .bytes(let bytes): bytes.withUnsafeBytes { body($0) }
+        case .slab(let slab): withExtendedLifetime(slab) { body(slab.bytes) }
+        }
+    }
+}

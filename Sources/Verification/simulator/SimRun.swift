@@ -39,6 +39,7 @@ struct SimRun {
         var isUnknown = false
         /// See `SimulationResult.undecided`.
         var undecided: String?
+        var wasLivenessJudged = false
         var violation: Finding?
         var coverage = SweepCoverage()
 
@@ -76,6 +77,7 @@ struct SimRun {
             seed: parameters.seed, hash: String(result.hash, radix: 16), simulated: result.simulated,
             steps: result.steps, cpuNanoseconds: suanpan_process_cpu_nanoseconds() - begun,
             isUnknown: result.verdict == .unknown, undecided: result.undecided,
+            wasLivenessJudged: result.wasLivenessJudged,
             violation: result.violation.map {
                 .init(invariant: "\($0.invariant)", details: "\($0.details) [\($0.rule)]", events: result.latest)
             }, coverage: SweepCoverage(result))

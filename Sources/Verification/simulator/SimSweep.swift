@@ -18,6 +18,7 @@ struct SimSweep {
         var unknown: [UInt64] = []
         /// Seeds without a decision, in whose worlds more failed than the system promises to survive.
         var unknownBeyond: [UInt64] = []
+        var livenessJudged: UInt64 = 0
         var failed: [SimRun.Outcome] = []
         var coverage = SweepCoverage()
 
@@ -26,6 +27,7 @@ struct SimSweep {
             simulated += outcome.simulated
             steps += outcome.steps
             cpu += outcome.cpuNanoseconds
+            if outcome.wasLivenessJudged { livenessJudged += 1 }
             if outcome.violation != nil {
                 failed.append(outcome)
             } else if outcome.isUnknown || outcome.undecided != nil {
@@ -122,7 +124,9 @@ struct SimSweep {
             let again = worlds.repeating(seed: outcome.seed)
             Terminal.out("VIOLATION seed \(outcome.seed): \(outcome.violation!.invariant)   \(again)")
         }
-        Terminal.out("undecided worlds     \(sum.unknown.count + sum.unknownBeyond.count) of \(sum.seeds)")
+        let undecided = UInt64(sum.unknown.count + sum.unknownBeyond.count)
+        Terminal.out("liveness judged      \(sum.livenessJudged) of \(sum.seeds), while faults stayed")
+        Terminal.out("undecided worlds     \(undecided) of \(sum.seeds)")
         if !sum.unknownBeyond.isEmpty {
             Terminal.out("beyond the budget, and undecided   seeds " + Self.list(sum.unknownBeyond))
         }
@@ -133,6 +137,10 @@ struct SimSweep {
             Terminal.out(
                 "a sweep of this size checks every invariant, has every rare event and every kind of fault: these "
                     + "seeds prove less than they should")
+            return ExitStatus.failed
+        }
+        if worlds.hasAllProfiles, SweepCoverage.areTooMany(undecided: undecided, of: sum.seeds) {
+            Terminal.out("more than 3% of the worlds are undecided: such excuses may hide a shard that is stuck")
             return ExitStatus.failed
         }
         if !sum.unknown.isEmpty { return ExitStatus.unknown }

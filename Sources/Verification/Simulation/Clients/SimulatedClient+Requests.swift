@@ -37,7 +37,9 @@ extension SimulatedClient {
                     world.newWork.sent(to: world.topology.slots.route(instruction.id))
                 }
                 let isPatient = intent.timeout >= ServedDuringFaults.limit
-                if role == .payer, isPatient { world.expectService(of: instruction) }
+                if role == .payer, isPatient {
+                    world.expectService(of: instruction, within: sendsBatches ? ServedDuringFaults.limit : intent.timeout)
+                }
                 if sendsBatches, isPatient {
                     if intent.token != batch.token + UInt64(batch.records.count) || batch.records.count == 16 {
                         sendBatch()

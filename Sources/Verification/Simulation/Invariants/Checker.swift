@@ -91,6 +91,8 @@ package final class Checker {
     var acknowledgedOutcomes = AcknowledgedOutcomes()
     var refusalIsFinal = RefusalIsFinal()
     var servedDuringFaults = ServedDuringFaults()
+    var majorityCommits: MajorityCommits
+    var shortQueues = ShortQueues()
     var realTimeOrder: RealTimeOrder
     var timeoutsRun = TimeoutsRun()
     var boundedMemory = BoundedMemory()
@@ -142,6 +144,7 @@ package final class Checker {
         electionSafety = ElectionSafety(shards: count)
         equalStates = EqualStates(shards: count)
         creditStreamOrder = CreditStreamOrder(shards: count)
+        majorityCommits = MajorityCommits(shards: count)
         realTimeOrder = RealTimeOrder(shards: count)
         notifiedPayments = NotifiedPayments(closedDays: closedDays)
     }
@@ -152,7 +155,7 @@ package final class Checker {
             stateMachineSafety, committedOnQuorum, commitsOwnTerm, membershipSteps, committedNeverChanges, indexOrder,
             nothingGoesBack, voteOnce, durableRecords, keptOverRestarts, repairCompletes, recoveryHasCause, equalStates,
             ledgerModel, creditConservation, positionLimits, creditStreamOrder, acknowledgedOutcomes, refusalIsFinal,
-            servedDuringFaults,
+            servedDuringFaults, majorityCommits, shortQueues,
             realTimeOrder, boundedMemory, notifiedPayments, equalReports, netPositions, closedWindows, prefundedOnly,
             settledOnce, moneyAtCentralBank, onlyPartiesLearn, rightsAtAcceptance, timeoutsRun, identifiersStay,
             blocksHold, equalSortedRuns, sortedRunsComplete, keptEntries, mapConverges, oneHistory,

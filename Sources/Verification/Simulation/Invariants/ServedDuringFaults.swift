@@ -15,8 +15,8 @@ struct ServedDuringFaults: Invariant {
     private static let settling: UInt64 = 3_000_000
 
     private(set) var tally = Tally()
-    private var disturbedAt: UInt64 = 0
-    private var open = Deque<(id: TransactionID, shard: ShardID, hasPromptBank: Bool, at: UInt64)>()
+    private(set) var disturbedAt: UInt64 = 0
+    private var open = Deque<(id: TransactionID, shard: ShardID, hasPromptBank: Bool, at: UInt64, due: UInt64)>()
     private var undecided: Set<TransactionID> = []
     /// The last closed batch of each stream of credits, at moments in the last seconds.
     private var owed = Deque<(source: ShardID, destination: ShardID, batch: UInt64, at: UInt64)>()
@@ -31,9 +31,18 @@ struct ServedDuringFaults: Invariant {
         owed = []
     }
 
-    mutating func sent(_ id: TransactionID, to shard: ShardID, hasPromptBank: Bool, at now: UInt64) {
+    /// The conditions of the rule have changed for one shard.
+    mutating func excuse(_ shard: ShardID) {
+        open.removeAll { $0.shard == shard }
+        owed.removeAll { $0.source == shard || $0.destination == shard }
+    }
+
+    /// - Parameter time: how long the payment may take, in microseconds.
+    mutating func sent(
+        _ id: TransactionID, to shard: ShardID, hasPromptBank: Bool, at now: UInt64, time: UInt64 = limit
+    ) {
         guard now >= disturbedAt + Self.settling else { return }
-        open.append((id, shard, hasPromptBank, now))
+        open.append((id, shard, hasPromptBank, now, now + time))
         undecided.insert(id)
     }
 
@@ -63,7 +72,7 @@ struct ServedDuringFaults: Invariant {
     }
 
     mutating func judge(at now: UInt64, _ replay: LiveReplay) -> String? {
-        while let (id, shard, hasPromptBank, at) = open.first, at + Self.limit <= now {
+        while let (id, shard, hasPromptBank, at, due) = open.first, due <= now {
             open.removeFirst()
             tally.checks += 1
             let payment = "\(id) of shard \(shard), sent at \(at) µs,"

@@ -4,11 +4,11 @@ import SuanpanClearingModel
 /// in scenarios has its name (`Fault.Kind`).
 package enum FaultKind: String, CaseIterable, Sendable {
     case kill, killAll, powerOff, powerOffAll, crashPoint
-    case pause, slowNode
+    case pause, slowNode, busyNodes
     case isolate, split, ring, oneWay, pair, dataCentre, hunt
-    case resetLinks, halfOpen, slow, slowLinks
+    case resetLinks, halfOpen, slow, slowLinks, longLinks, narrowLinks, lossyLinks
     case clock, clocksLeap, clockDrift, clocksBack, clocksWrongAtStart, days
-    case diskStall, slowDisk, slowReads, failWrite, failSync, diskFull
+    case diskStall, slowDisk, slowSyncs, slowReads, failWrite, failSync, diskFull
     case damage, runDamage, lostFile, oldImage, wipe, emptied
     case restart, transfer
     case burst, garbage, slowReader
@@ -23,6 +23,11 @@ package enum FaultKind: String, CaseIterable, Sendable {
     ]
     /// Only worlds with spare machines draw these.
     static let growth: [FaultKind] = [.addNode, .decommission, .rebalance, .cancel, .death, .unmount, .comeBack]
+    /// The faults that may stay while a world judges liveness. A kind that stands twice is drawn twice as often.
+    static let lasting: [FaultKind] = [
+        .kill, .kill, .kill, .powerOff, .isolate, .pair, .oneWay, .split, .diskStall, .clock, .slowSyncs, .slowSyncs,
+        .slowSyncs, .longLinks, .longLinks, .narrowLinks, .narrowLinks, .narrowLinks, .lossyLinks, .busyNodes,
+    ]
     /// Any world may have these.
     static let common = allCases.filter { !(growth + losses).contains($0) }
 }
@@ -53,6 +58,11 @@ package struct PlannedFault: Sendable, CustomStringConvertible {
     package var seed: UInt64
     /// The positions of the nodes that a test wants to hit, whatever the fault budget. `nil` = the fault chooses.
     var targets: [Int]?
+    /// Whether the fault belongs to the phase of lasting faults. `at` then counts from the start of that phase.
+    package var isOfLastingPhase = false
+
+    /// Longer than any phase. The phase ends such a fault.
+    static let forGood: UInt64 = 3_600_000_000
 
     package init(number: Int, kind: FaultKind, at: UInt64, lasts: UInt64, node: Int, seed: UInt64 = 1) {
         self.number = number
@@ -69,7 +79,9 @@ package struct PlannedFault: Sendable, CustomStringConvertible {
     }
 
     package var description: String {
-        "#\(number) \(kind) of node \(node + 1) at \(Double(at) / 1e6) s for \(Double(lasts) / 1e6) s"
+        let start = "#\(number) \(kind) of node \(node + 1) at \(Double(at) / 1e6) s"
+        let end = lasts == Self.forGood ? "for good" : "for \(Double(lasts) / 1e6) s"
+        return isOfLastingPhase ? "\(start) of the lasting faults, \(end)" : "\(start) \(end)"
     }
 }
 
@@ -82,8 +94,25 @@ extension WorldParameters {
             PlannedFault(number: 0, kind: .days, at: $0 * 1_000_000, lasts: 0, node: 0, seed: draws.hash("day \($0)"))
         }
         plan.sort { ($0.at, $0.seed) < ($1.at, $1.seed) }
+        plan += drawLasting()
         for index in plan.indices { plan[index].number = index }
         return plan
+    }
+
+    /// Faults that stay, and restarts among them. All begin within five seconds, on any nodes.
+    private func drawLasting() -> [PlannedFault] {
+        let faults = (0..<lastingFaults + lastingRestarts).map { number in
+            let draws = NamedDraws(seed: draws.hash("lasting fault \(number)"))
+            let stays = number < lastingFaults
+            var fault = PlannedFault(
+                number: 0, kind: stays ? draws.pick("kind", FaultKind.lasting) : .kill,
+                at: UInt64(draws.number("at", 0...5_000_000)),
+                lasts: stays ? PlannedFault.forGood : UInt64(draws.number("lasts", 10_000...2_000_000)),
+                node: draws.number("node", 0...nodes - 1), seed: draws.hash("seed"))
+            fault.isOfLastingPhase = true
+            return fault
+        }
+        return faults.sorted { ($0.at, $0.seed) < ($1.at, $1.seed) }
     }
 
     private func draw(_ group: FaultGroup) -> [PlannedFault] {

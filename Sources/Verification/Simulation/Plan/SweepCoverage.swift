@@ -40,6 +40,11 @@ package struct SweepCoverage: Codable, Sendable {
         }
     }
 
+    /// Whether more than 3% of the worlds are undecided. In fewer than 1,000 worlds, that may be chance.
+    package static func areTooMany(undecided: UInt64, of seeds: UInt64) -> Bool {
+        seeds >= 1_000 && undecided * 100 > seeds * 3
+    }
+
     /// Whether a sweep of this many seeds has reached less than it must.
     package func isTooLittle(for seeds: UInt64) -> Bool { seeds >= Self.completeFrom && !missed.isEmpty }
 }

@@ -99,6 +99,9 @@ package struct WorldParameters: Sendable {
 
     // Faults
     var faultGroups = [FaultGroup(name: "common", count: 12, kinds: FaultKind.common)]
+    /// The faults that stay while the world judges liveness, and the restarts among them.
+    var lastingFaults = 0
+    var lastingRestarts = 0
     /// What may happen during a disaster recovery.
     var recoveryFaults: [FaultKind] = []
     /// Whether `suanpan backup` runs. Most disaster recoveries then use it.
@@ -175,6 +178,7 @@ package struct WorldParameters: Sendable {
         parts += ["checkpoints \(checkpointBytes >> 10) KiB"]
         if let profile { parts.insert("profile \(profile)", at: 0) }
         parts += scenario.map { ["\($0.count) faults"] } ?? faultGroups.map(\.description)
+        if lastingFaults > 0 { parts.append("\(lastingFaults) lasting faults") }
         parts += recoveryFaults.map(\.rawValue)
         parts += ["runs of \(runRecords), merged by \(runOptions.fanIn)", "\(sequences) sequences"]
         if spares > 0 { parts.append("\(spares) spare machines") }

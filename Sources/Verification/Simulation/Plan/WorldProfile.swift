@@ -47,6 +47,10 @@ extension WorldParameters {
         drawTimes()
         drawStorage()
         drawBusiness()
+        if chance("hasLastingFaults", 60, [.service: 100, .consensus: 90]) {
+            lastingFaults = draws.number("lasting faults", 1...4)
+            lastingRestarts = draws.pick("lasting restarts", [0, 0, 1, 2])
+        }
         if profile == .service {
             drawService(keepingSeconds: seconds != nil)
             return

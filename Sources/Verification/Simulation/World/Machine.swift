@@ -45,12 +45,20 @@ final class Machine {
 
     /// Until this time the process is stopped (SIGSTOP).
     var pausedUntil: UInt64 = 0
+    /// The microseconds that the process needs for each record that it applies.
+    var recordTime: UInt64 = 0
+    /// The records that the process had applied after its last loop iteration, and when it will be done with them.
+    var work = (records: UInt64(0), endsAt: UInt64(0))
+    /// Until this time the process reads no socket, and no timer fires.
+    var resumesAt: UInt64 { max(pausedUntil, work.endsAt) }
     /// Factor by which the process is slower than usual.
     var slowness: UInt64 = 1
     /// Factor by which the disk is slower than usual.
     var diskSlowness: UInt64 = 1
     /// By how many microseconds each sync takes longer than usual.
     var syncDelay: UInt64 = 0
+    /// The same for the log alone. Sorted runs are so small here that a disk with slow syncs could not keep up.
+    var logSyncDelay: UInt64 = 0
     /// By how many microseconds each operation of the read thread takes longer.
     var readDelay: UInt64 = 0
     var diskStalledUntil: UInt64 = 0

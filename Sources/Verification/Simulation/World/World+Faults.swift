@@ -4,7 +4,7 @@ import SuanpanWire
 /// Injects the planned faults and ends them.
 extension World {
     func begin(_ fault: PlannedFault) {
-        if isHealing { return }
+        if isHealing, !fault.isOfLastingPhase { return }
         begunFaults += 1
         guard !omitted.contains(fault.number) else { return }
         trace.add(.fault, at: now, node: fault.node, UInt64(fault.number), "\(fault)")
@@ -46,7 +46,7 @@ extension World {
         case .pause: machine.isUp && now + fault.lasts > machine.pausedUntil
         case .killAll, .powerOffAll, .restart, .clocksBack: machines.contains(where: \.isUp)
         case .clocksLeap: machines.contains { $0.isUp && !$0.mayDistrustClock }
-        case .burst, .days, .slowReads: true
+        case .burst, .days, .slowReads, .slowSyncs, .busyNodes, .longLinks, .narrowLinks, .lossyLinks: true
         default: false
         }
     }
@@ -68,6 +68,12 @@ extension World {
         case .slowNode:
             machine.slowness = random.pick([3, 10])
             heal(fault) { machine.slowness = 1 }
+        case .busyNodes:
+            // The load takes between half and twice the time that the processes have.
+            let busy = random.oneIn(2) ? machines : [machine]
+            let time = random.pick([500_000, 1_000_000, 2_000_000]) / max(load, Self.heavyLoad)
+            for one in busy { one.recordTime = time }
+            heal(fault) { for one in busy { one.recordTime = 0 } }
         case .isolate, .split, .ring, .oneWay, .pair, .dataCentre: partition(fault, &random)
         case .hunt: hunt(fault, cutOff: nil, SeededRandom(seed: fault.seed))
         case .resetLinks, .halfOpen:
@@ -82,9 +88,9 @@ extension World {
             if other != fault.node, isUp(fault.node), isUp(other) { strikes(.slow) }
             // Both directions, so that requests and replies can both be late.
             let ways = [(fault.node, other), (other, fault.node)]
-            for (from, to) in ways { network.slow(from, to, by: UInt64(delay)) }
+            for (from, to) in ways { network[from, to].delay = UInt64(delay) }
             heal(fault) {
-                for (from, to) in ways { self.network.slow(from, to, by: 0) }
+                for (from, to) in ways { self.network[from, to].delay = 0 }
                 self.service.disturb(at: self.now, delay: UInt64(delay))
             }
         case .slowLinks:
@@ -92,8 +98,13 @@ extension World {
             let delay: UInt64 = 100_000
             let ways = machines.indices.filter { $0 != fault.node }.flatMap { [(fault.node, $0), ($0, fault.node)] }
             if machine.isUp, !ways.isEmpty { strikes(.slowLinks) }
-            for (from, to) in ways { network.slow(from, to, by: delay) }
-            heal(fault) { for (from, to) in ways { self.network.slow(from, to, by: 0) } }
+            for (from, to) in ways { network[from, to].delay = delay }
+            heal(fault) { for (from, to) in ways { self.network[from, to].delay = 0 } }
+        case .longLinks:
+            change(\.delay, to: random.pick([50_000, 150_000, 400_000, 1_000_000, 2_000_000]), during: fault, &random)
+        case .narrowLinks:
+            change(\.bandwidth, to: random.pick([20_000, 30_000, 50_000, 100_000]), during: fault, &random)
+        case .lossyLinks: change(\.lossInterval, to: random.pick([30, 100, 1_000]), during: fault, &random)
         case .clock:
             let size = random.pick([5_000, 100_000, 700_000, 5_000_000, 60_000_000])
             let jump = random.oneIn(2) ? Int64(size) : -Int64(size)
@@ -127,6 +138,11 @@ extension World {
         case .slowDisk:
             machine.diskSlowness = random.pick([5, 20, 100])
             heal(fault) { machine.diskSlowness = 1 }
+        case .slowSyncs:
+            let slow = random.oneIn(3) ? machines : [machine]
+            let delay: UInt64 = random.pick([100_000, 400_000, 400_000, 1_000_000, 2_000_000])
+            for one in slow { one.logSyncDelay = delay }
+            heal(fault) { for one in slow { one.logSyncDelay = 0 } }
         case .slowReads:
             // Look-ups then last while the horizon rises, sorted runs merge and leaders change.
             for one in machines { one.readDelay = random.pick([5_000, 30_000, 200_000]) }
@@ -228,6 +244,34 @@ extension World {
         trace.add(.healed, at: now, node: 0, UInt64(number), "healed #\(number % Self.numbersOfRestarts)")
         service.disturb(at: now)
         body()
+    }
+
+    /// Changes one property of some directions until the fault ends: of one or both directions between two nodes, of
+    /// all links of a node, of all links between nodes, or of a node's links to the clients.
+    private func change<Value>(
+        _ property: WritableKeyPath<SimulatedNetwork.Way, Value>, to value: Value, during fault: PlannedFault,
+        _ random: inout SeededRandom
+    ) {
+        let nodes = Array(machines.indices)
+        let other = (fault.node + 1 + Int(random.below(UInt64(max(parameters.nodes - 1, 1))))) % parameters.nodes
+        func both(_ ones: [Int], _ others: [Int]) -> [(Int, Int)] {
+            ones.flatMap { one in others.flatMap { [(one, $0), ($0, one)] } }
+        }
+        let choices = [
+            [(fault.node, other)], both([fault.node], [other]), both([fault.node], nodes), both(nodes, nodes),
+            both(nodes, nodes), both([fault.node], Array(nodes.count..<network.ends)),
+        ]
+        let ways = random.pick(choices).filter { $0 != $1 }
+        let ends = ways.prefix(6).map { "\($0 + 1)>\($1 + 1)" }.joined(separator: " ")
+        trace.add(.notice, at: now, node: fault.node, 0, "#\(fault.number): \(value) on \(ways.count) ways: \(ends)")
+        let usual = SimulatedNetwork.Way()[keyPath: property]
+        for (from, to) in ways { network[from, to][keyPath: property] = value }
+        heal(fault) {
+            for (from, to) in ways { self.network[from, to][keyPath: property] = usual }
+            // Packets on their way are still late.
+            let last = self.wires.flatMap { $0?.sides ?? [] }.map(\.last).max() ?? 0
+            self.service.disturb(at: max(self.now, last))
+        }
     }
 
     private func partition(_ fault: PlannedFault, _ random: inout SeededRandom) {

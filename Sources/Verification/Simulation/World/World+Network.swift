@@ -94,9 +94,8 @@ extension World {
 
     func latency(_ from: Int, _ to: Int) -> UInt64 {
         var microseconds = parameters.latency + networkRandom.below(parameters.jitter + 1)
-        // A lost packet causes a delay, because TCP sends it again after at least 200 ms.
-        if networkRandom.oneIn(20_000) { microseconds += 200_000 }
-        return microseconds + network.delay(from, to)
+        if networkRandom.oneIn(network[from, to].lossInterval) { microseconds += SimulatedWire.retransmission }
+        return microseconds + network[from, to].delay
     }
 
     func send(_ parts: [OutputQueue.Part], from machine: Machine, on id: ConnectionID) {
@@ -105,10 +104,29 @@ extension World {
         if case .client = wire.sides[1 - side].end { machine.engine?.unsent(wire.sides[1 - side].bytes, on: id) }
     }
 
-    /// Reports to a node how many bytes still wait for its slow subscribers, as `ClearingNode` does in each tick.
+    /// Reports to a node how many bytes still wait for its peers and slow subscribers, as `ClearingNode` does in each
+    /// tick.
     func noteSlowReaders(of machine: Machine) {
         guard let engine = machine.engine else { return }
-        for id in engine.slowReaders { engine.unsent(wire(of: machine, id)?.0.sides[1].bytes ?? 0, on: id) }
+        for id in engine.slowReaders { engine.unsent(wire(of: machine, id).map(unsentBytes) ?? 0, on: id) }
+    }
+
+    /// Bytes that wait in the socket of one side. A blocked path takes nothing, because nothing is acknowledged.
+    private func unsentBytes(on wire: SimulatedWire, of side: Int) -> Int {
+        let to = wire.sides[1 - side]
+        if case .client = to.end { return to.bytes }
+        let isBlocked = network.isBlocked(wire.sides[side].place, to.place)
+        return to.packets.reversed().lazy.prefix { [now] in isBlocked || $0.leaves > now }
+            .reduce(0) { $0 + $1.packet.count }
+    }
+
+    /// A reset, or the end of the process, destroys what a node has not sent yet.
+    func discardUnsent(on id: ConnectionID, of machine: Machine) {
+        guard let (wire, side) = wire(of: machine, id), case let to = wire.sides[1 - side], case .node = to.end
+        else { return }
+        while let last = to.packets.last, last.leaves > now { to.packets.removeLast() }
+        to.lineIsFree = now
+        to.last = to.packets.last?.time ?? now
     }
 
     /// A node closes a connection after its output has left.
@@ -128,9 +146,17 @@ extension World {
 
     func push(_ packet: SimulatedWire.Packet, on wire: SimulatedWire, to side: Int) {
         let to = wire.sides[side]
-        let delay = latency(wire.sides[1 - side].place, to.place)
-        to.last = max(to.last + 1, now + delay)
-        to.packets.append((to.last, packet))
+        let from = wire.sides[1 - side].place
+        func append(_ packet: SimulatedWire.Packet, sending: UInt64) {
+            to.lineIsFree = max(to.lineIsFree, now) + sending
+            to.last = max(to.last + 1, to.lineIsFree + latency(from, to.place))
+            to.packets.append((to.lineIsFree, to.last, packet))
+        }
+        if let bandwidth = network[from, to.place].bandwidth {
+            for piece in packet.pieces { append(piece, sending: UInt64(piece.count) * 1_000_000 / bandwidth) }
+        } else {
+            append(packet, sending: 0)
+        }
         if case .client = to.end, case .parts(let parts) = packet { waits(parts, on: wire) }
         scheduleArrival(wire, to: side)
     }
@@ -173,8 +199,7 @@ extension World {
 
     /// A client has read something. Its node reads again when half of the limit is free.
     private func read(_ packet: SimulatedWire.Packet, on wire: SimulatedWire) {
-        guard case .parts(let parts) = packet else { return }
-        wire.sides[1].bytes -= parts.reduce(0) { $0 + $1.count }
+        wire.sides[1].bytes -= packet.count
         guard wire.isLimited, wire.sides[1].bytes <= SimulatedWire.queueLimit / 2 else { return }
         wire.isLimited = false
         scheduleArrival(wire, to: 0)
@@ -215,9 +240,9 @@ extension World {
         if network.isBlocked(from.place, to.place) { return }
         // Packets also wait if their reader does not read, as long as both ends are open.
         if from.isOpen, to.isOpen, network.isDeaf(to.place) || side == 0 && wire.isLimited { return }
-        if to.place < machines.count, now < machines[to.place].pausedUntil {
+        if to.place < machines.count, now < machines[to.place].resumesAt {
             to.isScheduled = true
-            return queue.push(.arrival(wire: number, side: side), at: machines[to.place].pausedUntil)
+            return queue.push(.arrival(wire: number, side: side), at: machines[to.place].resumesAt)
         }
         while wires[number] != nil, let next = to.packets.first, next.time <= now {
             to.packets.removeFirst()
@@ -270,10 +295,7 @@ extension World {
             body(UnsafeRawBufferPointer(rebasing: raw[..<cut]))
             body(UnsafeRawBufferPointer(rebasing: raw[cut...]))
         }
-        switch part {
-        case .slab(let slab): split(slab.bytes)
-        case .bytes(let bytes): bytes.withUnsafeBytes(split)
-        }
+        part.withUnsafeBytes(split)
     }
 
     /// One side learns that the connection is lost.

@@ -16,6 +16,7 @@ extension World {
         machine.isBarred = false
         machine.isIterationScheduled = false
         machine.nextTick = .max
+        machine.work = (0, now)
         machine.lanes = DiskLane.all
         if machine.disk.dropCache(&diskRandom) { checker.powerLost(machine.node) }
         trace.add(.started, at: now, node: machine.position, 0, "started")
@@ -99,7 +100,8 @@ extension World {
     }
 
     private func endWires(of machine: Machine, silently: Bool) {
-        for (_, number, side) in machine.wires {
+        for (id, number, side) in machine.wires {
+            discardUnsent(on: id, of: machine)
             if let wire = wires[number] { endSide(side, of: wire, silently: silently) }
         }
         machine.wires = []
@@ -138,7 +140,7 @@ extension World {
     func scheduleIteration(_ machine: Machine) {
         guard !machine.isIterationScheduled, machine.isUp else { return }
         machine.isIterationScheduled = true
-        let at = max(now + parameters.iteration * machine.slowness, machine.pausedUntil)
+        let at = max(now + parameters.iteration * machine.slowness, machine.resumesAt)
         queue.push(.iteration(node: machine.position, life: machine.life), at: at)
     }
 
@@ -153,10 +155,10 @@ extension World {
 
     func tick(_ machine: Machine, _ life: Int) {
         guard machine.life == life, let engine = machine.engine, now >= machine.nextTick else { return }
-        if now < machine.pausedUntil {
+        if now < machine.resumesAt {
             // A real process reads its sockets before it checks timeouts. So the tick comes just after the packets
             // that have waited for the end of the pause.
-            return queue.push(.tick(node: machine.position, life: life), at: machine.pausedUntil + 1)
+            return queue.push(.tick(node: machine.position, life: life), at: machine.resumesAt + 1)
         }
         let monotonic = monotonic(machine)
         let wall = wall(machine)
@@ -171,8 +173,8 @@ extension World {
 
     func iteration(_ machine: Machine, _ life: Int) {
         guard machine.life == life else { return }
-        if now < machine.pausedUntil {
-            return queue.push(.iteration(node: machine.position, life: life), at: machine.pausedUntil)
+        if now < machine.resumesAt {
+            return queue.push(.iteration(node: machine.position, life: life), at: machine.resumesAt)
         }
         machine.isIterationScheduled = false
         if let newcomer = machine.newcomer { return iteration(machine, newcomer) }
@@ -184,6 +186,9 @@ extension World {
         let effects = engine.takeEffects()
         carryOut(effects, of: machine)
         engine.reuse(effects)
+        if machine.engine === engine, case let records = engine.metrics.appliedRecords {
+            machine.work = (records, now + (records - machine.work.records) * machine.recordTime)
+        }
         if !strikes(machine, .iteration) { scheduleTick(machine) }
     }
 
@@ -216,6 +221,7 @@ extension World {
             send(parts, from: machine, on: id)
             if strikes(machine, .output) { return }
         }
+        for id in effects.abort { discardUnsent(on: id, of: machine) }
         for id in effects.close + effects.abort {
             trace.mix(id.rawValue)
             close(id, of: machine)
@@ -260,6 +266,7 @@ extension World {
         microseconds *= machine.diskSlowness
         if operation.lane == .read { microseconds += machine.readDelay }
         if case .sync = operation.kind { microseconds += machine.syncDelay }
+        if case .sync(.segment) = operation.kind { microseconds += machine.logSyncDelay }
         let at = max(now + microseconds, machine.diskStalledUntil)
         queue.push(.disk(node: machine.position, life: machine.life, lane: lane), at: at)
     }
@@ -270,8 +277,8 @@ extension World {
             return queue.push(.disk(node: machine.position, life: life, lane: lane), at: machine.diskStalledUntil)
         }
         // The disk continues while the process is stopped, but the process learns of it later.
-        if now < machine.pausedUntil {
-            return queue.push(.disk(node: machine.position, life: life, lane: lane), at: machine.pausedUntil)
+        if now < machine.resumesAt {
+            return queue.push(.disk(node: machine.position, life: life, lane: lane), at: machine.resumesAt)
         }
         let point: Machine.CrashPoint? =
             switch operation.kind {

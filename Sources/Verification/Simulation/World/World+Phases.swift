@@ -12,6 +12,8 @@ package struct SimulationResult: Sendable {
     package var verdict: Verdict
     /// What no disk had any more, if the cluster stayed down for that reason. Its liveness was not judged.
     package var undecided: String?
+    /// Whether some shard had a working majority while faults stayed, for longer than it may take to commit.
+    package var wasLivenessJudged: Bool
     /// The last events before the end of the run.
     package var latest: [String]
     /// How often each rare event in the code happened, and how often each kind of fault had an effect.
@@ -44,7 +46,8 @@ extension World {
         healing = [:]
         return SimulationResult(
             violation: violation, hash: trace.hash, simulated: now, steps: steps,
-            coverage: checker.coverage, verdict: checker.verdict, undecided: undecided, latest: trace.latest,
+            coverage: checker.coverage, verdict: checker.verdict, undecided: undecided,
+            wasLivenessJudged: checker.majorityCommits.hasJudged, latest: trace.latest,
             rareEvents: zip(RareEvent.allCases, rareEventsBefore).map { ($0.name, $0.count - $1) },
             faults: FaultKind.allCases.map { ("\($0)", injected[$0, default: 0]) },
             latencies: latencies.sorted())
@@ -83,7 +86,7 @@ extension World {
         for client in clients where client.role == .payer { client.workload.isPaying = true }
         clients.last?.agent?.depositors.open()
         simulatedOperator.isChanging = true
-        for (place, fault) in plan.enumerated() {
+        for (place, fault) in plan.enumerated() where !fault.isOfLastingPhase {
             queue.push(.fault(place), at: safetyStart + fault.at)
         }
         if let script = parameters.script { play(script) }
@@ -95,6 +98,31 @@ extension World {
     private func heal() {
         trace.add(.phase, at: now, node: 0, 0, "liveness phase")
         isHealing = true
+        endFaults()
+        let areHarmedDead =
+            parameters.mayLoseNodes && faultRandom.oneIn(3) && !parameters.isBeyondBudget && !disaster.isOpen
+        if areHarmedDead { for victim in victims { endForEver(machines[victim]) } }
+        for client in clients {
+            client.workload.isSettling = true
+            client.bank?.isPrompt = true
+            client.agent?.beginLiveness()
+        }
+        simulatedOperator.isChanging = false
+        simulatedOperator.restoreParticipants()
+        guard recovers(), prefundsEnough(), reopensShards(), takesUpWork() else { return }
+        if plan.contains(where: \.isOfLastingPhase) {
+            guard servesWhileFaultsStay(), takesUpWork() else { return }
+        }
+        guard parameters.mayLoseNodes, !areHarmedDead, parameters.budget > 0, !parameters.isBeyondBudget,
+            faultRandom.oneIn(3), hasAllVoters, !disaster.isOpen
+        else { return }
+        trace.add(.phase, at: now, node: 0, 0, "others stay dead")
+        let others = living.map(\.position).filter { !victims.contains($0) }
+        for other in Self.draw(parameters.budget, of: others, &faultRandom) { endForEver(machines[other]) }
+        _ = takesUpWork()
+    }
+
+    func endFaults() {
         for number in healing.keys.sorted() { heal(number) }
         network.heal()
         kickWires()
@@ -110,27 +138,9 @@ extension World {
             machine.disk.replaceUnreadable()
             scheduleIteration(machine)
         }
-        let areHarmedDead =
-            parameters.mayLoseNodes && faultRandom.oneIn(3) && !parameters.isBeyondBudget && !disaster.isOpen
-        if areHarmedDead { for victim in victims { endForEver(machines[victim]) } }
         for machine in machines where !machine.isUp && !machine.isDeadForEver {
             queue.push(.start(node: machine.position, life: machine.life), at: now + 1_000)
         }
-        for client in clients {
-            client.workload.isSettling = true
-            client.bank?.isPrompt = true
-            client.agent?.beginLiveness()
-        }
-        simulatedOperator.isChanging = false
-        simulatedOperator.restoreParticipants()
-        guard recovers(), prefundsEnough(), reopensShards(), takesUpWork(), parameters.mayLoseNodes, !areHarmedDead,
-            parameters.budget > 0, !parameters.isBeyondBudget,
-            faultRandom.oneIn(3), hasAllVoters, !disaster.isOpen
-        else { return }
-        trace.add(.phase, at: now, node: 0, 0, "others stay dead")
-        let others = living.map(\.position).filter { !victims.contains($0) }
-        for other in Self.draw(parameters.budget, of: others, &faultRandom) { endForEver(machines[other]) }
-        _ = takesUpWork()
     }
 
     private var hasNoVerdict: Bool { violation == nil && undecided == nil }
@@ -140,6 +150,8 @@ extension World {
         guard parameters.isBeyondBudget || injected[.lostDisks] != nil, let lack else {
             return fail(name, rule, details)
         }
+        let stopped = stoppedWithoutLack()
+        guard stopped.isEmpty else { return fail(name, rule, "\(lack), which does not explain this: \(stopped)") }
         trace.add(.notice, at: now, node: 0, 0, "undecided: \(lack)")
         undecided = lack
     }

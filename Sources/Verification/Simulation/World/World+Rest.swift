@@ -1,6 +1,7 @@
 import SuanpanClearingModel
 import SuanpanEngine
 import SuanpanGrowth
+import SuanpanWire
 
 /// Checks whether a cluster without faults has finished all its work.
 extension World {
@@ -25,23 +26,11 @@ extension World {
         }
         var directoryVersion = DirectoryVersion.zero
         for placement in topology.placements {
-            let statuses = living.filter { votes($0, in: placement.shard) }.compactMap { machine in
-                machine.engine?.groupStatuses().first { $0.shard == placement.shard && $0.part != .none }
-                    .map { (node: machine.node, status: $0) }
-            }
-            if !statuses.contains(where: { $0.status.part == .leader }) {
-                list.append("shard \(placement.shard) has no leader")
-            }
-            let version = statuses.map(\.status.directoryVersion).max() ?? .zero
+            list += unsettledReplicas(of: placement.shard)
+            let version = statuses(of: placement.shard).map(\.status.directoryVersion).max() ?? .zero
             if placement.shard.isDirectory { directoryVersion = version }
             if version != directoryVersion {
                 list.append("shard \(placement.shard) has the directory's version \(version)")
-            }
-            if Set(statuses.map(\.status.applied)).count > 1 {
-                let replicas = statuses.map { node, status in
-                    "node \(node) \(status.part) in term \(status.term) \(status.applied) of \(status.commit)"
-                }
-                list.append("shard \(placement.shard)'s replicas differ: " + replicas.joined(separator: ", "))
             }
         }
         list += checker.creditsUnderWay + checker.reservationsLeft
@@ -55,6 +44,37 @@ extension World {
         }
         if isHealing { list += newWork.missing }
         return list.joined(separator: "; ")
+    }
+
+    private func statuses(of shard: ShardID) -> [(node: NodeID, status: GroupStatus)] {
+        living.filter { votes($0, in: shard) }.compactMap { machine in
+            machine.engine?.groupStatuses().first { $0.shard == shard && $0.part != .none }.map { (machine.node, $0) }
+        }
+    }
+
+    /// What shows that a shard's replicas are not at rest. None of it depends on another shard.
+    private func unsettledReplicas(of shard: ShardID) -> [String] {
+        let statuses = statuses(of: shard)
+        var list = statuses.contains { $0.status.part == .leader } ? [] : ["shard \(shard) has no leader"]
+        if Set(statuses.map(\.status.applied)).count > 1 {
+            let replicas = statuses.map { node, status in
+                "node \(node) \(status.part) in term \(status.term) \(status.applied) of \(status.commit)"
+            }
+            list.append("shard \(shard)'s replicas differ: " + replicas.joined(separator: ", "))
+        }
+        return list
+    }
+
+    /// A loss excuses its own shard, and what waits for that: credits, windows, moves, and clients. Each other shard
+    /// must have a leader, and replicas that agree. Only a disaster recovery that is stuck makes all shards wait.
+    func stoppedWithoutLack() -> String {
+        var stopped = disaster.wantsRecovery ? [] : topology.placements.map(\.shard).filter { lack(of: $0) == nil }
+        // Clients still send, so the replicas of a shard need agree only at some moment.
+        _ = run(until: now + 5_000_000) { [self] in
+            stopped.removeAll { unsettledReplicas(of: $0).isEmpty }
+            return stopped.isEmpty
+        }
+        return stopped.flatMap(unsettledReplicas).joined(separator: "; ")
     }
 
     /// Something that a shard needs, and that faults have taken from all disks; `nil` = there is nothing.

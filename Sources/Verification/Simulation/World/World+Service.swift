@@ -9,18 +9,24 @@ extension World {
         _modify { yield &checker.servedDuringFaults }
     }
 
-    func expectService(of payment: Instruction) {
+    /// - Parameter timeout: how long the client waits, in microseconds.
+    func expectService(of payment: Instruction, within timeout: UInt64) {
         guard payment.act == .payment, checker.refusalIsFinal.attempts(payment.id) == 1 else { return }
         // Once a payment of a later day is in doubt, the client rightly takes `dayNotOpen` for no decision.
         guard payment.id.day <= day else { return }
         // A payment with an `acceptBy` may leave its bank hardly any time.
         let hasPromptBank = parameters.hasPromptBanks && payment.acceptBy == 0
-        service.sent(payment.id, to: topology.slots.route(payment.id), hasPromptBank: hasPromptBank, at: now)
+        let shard = topology.slots.route(payment.id)
+        guard isHealing else { return service.sent(payment.id, to: shard, hasPromptBank: hasPromptBank, at: now) }
+        // While faults stay, each shard has a time of its own. A bank's timeout may be too short for it.
+        guard let time = paymentTimes[shard], time <= timeout else { return }
+        service.sent(payment.id, to: shard, hasPromptBank: false, at: now, time: time)
     }
 
     /// Runs once in a simulated second.
     func checkService() {
-        guard !isHealing, parameters.script == nil, canServe else { return service.disturb(at: now) }
+        guard !isHealing else { return }
+        guard parameters.script == nil, canServe else { return service.disturb(at: now) }
         let shards = canDeliverCredits ? topology.placements.map(\.shard).filter { !$0.isDirectory } : []
         service.expectCredits(among: shards, at: now, checker.replay)
         let details = service.judge(at: now, checker.replay) ?? service.judge(slowLeaderOf: slowlyLedShard, at: now)
@@ -28,7 +34,8 @@ extension World {
     }
 
     private func isClear(_ a: Int, _ b: Int) -> Bool {
-        !network.isPartitioned(a, b) && max(network.delay(a, b), network.delay(b, a)) <= 20_000
+        !network.isPartitioned(a, b)
+            && [network[a, b], network[b, a]].allSatisfy { $0.injected <= 20_000 && $0.bandwidth == nil }
     }
 
     /// The fault's delay is within `Limits.cityDistance`, so a node that starts meanwhile takes it for a distance.
@@ -43,7 +50,7 @@ extension World {
     }
 
     /// Whether any two running nodes have a clear link, or a common peer.
-    private var canDeliverCredits: Bool {
+    var canDeliverCredits: Bool {
         let running = machines.filter { $0.engine?.isDropped == false && $0.pausedUntil <= now }.map(\.position)
         return running.allSatisfy { a in
             running.allSatisfy { b in running.contains { isClear(a, $0) && isClear($0, b) } }
@@ -57,8 +64,8 @@ extension World {
         guard clientsReachAll, !disaster.isOpen, clocksError == 0, startError == 0 else { return false }
         let sound = machines.filter { one in
             max(one.pausedUntil, one.diskStalledUntil) <= now && one.diskSlowness == 1 && one.slowness == 1
-                && one.syncDelay + one.readDelay == 0 && !one.disk.isFull && one.wallOffset == 0 && one.leap == 0
-                && isHealthyVoter(one) && one.engine?.shardsAwaitingDate == []
+                && one.syncDelay + one.logSyncDelay + one.readDelay + one.recordTime == 0 && !one.disk.isFull
+                && one.wallOffset == 0 && one.leap == 0 && isHealthyVoter(one) && one.engine?.shardsAwaitingDate == []
         }
         return checker.members.allSatisfy { members in
             let voters = sound.filter { $0.replica.map(members.isVoter) == true }

@@ -72,6 +72,10 @@ package final class World {
     /// When the cluster last started to get new work in the liveness phase.
     var healingStart = UInt64.max
     var newWork: NewWork
+    /// While faults stay: the microseconds within which each shard must decide a payment now, if it must.
+    var paymentTimes: [ShardID: UInt64] = [:]
+    /// The number of the map before the lasting faults. A later map moves replicas.
+    var mapAtRest: UInt64 = 0
     var found: Violation?
     /// Called with every reply to a client.
     package var received: ((ObservedReply) -> Void)?

@@ -1,0 +1,64 @@
+import SuanpanClearingModel
+
+/// Judges each shard by itself while faults stay, as in the liveness mode of TigerBeetle's simulator. The time that a
+/// shard may take follows from the injected faults alone, so the engine's own queues excuse nothing.
+struct MajorityCommits: Invariant {
+    static let rule =
+        "a shard with a connected majority that can vote and write, and has right clocks, commits within 3 s plus ten "
+        + "times that majority's round trip and sync time; after that time its leader changes only by plan"
+    private(set) var tally = Tally()
+    /// Whether some shard has had a working majority for longer than its limit.
+    private(set) var hasJudged = false
+
+    /// What the world knows about a shard at one moment.
+    struct Sample {
+        /// The injected round trip and sync time of its best working majority, in microseconds.
+        var pace: UInt64
+        /// The last committed entry.
+        var committed: (index: LogIndex, term: Term)
+        /// Whether the leader of that term still leads, and has nothing to commit.
+        var isIdle: Bool
+        /// The end of the majority's shortest log, if that lacks committed entries and gets them over a narrow link.
+        var catchesUpAt: LogIndex?
+        /// Whether the leader of that term leads because the map prefers it, replicas move, or clients miss a node.
+        var isPlanned: Bool
+
+        /// In microseconds.
+        var limit: UInt64 { 3_000_000 + 10 * pace }
+    }
+
+    /// For each shard with a working majority: since when nothing has changed for it, and its last progress.
+    private var watches: [(since: UInt64, progressAt: UInt64, last: Sample)?]
+
+    init(shards: Int) { watches = Array(repeating: nil, count: shards) }
+
+    /// When the shard must have settled down; `nil` while it has no working majority.
+    func settlesAt(_ shard: ShardID) -> UInt64? { watches[shard.position].map { $0.since + $0.last.limit } }
+
+    /// - Parameters:
+    ///   - sample: `nil` = the shard has no working majority.
+    ///   - disturbedAt: when a fault last began or ended, or a process started.
+    mutating func judge(_ shard: ShardID, _ sample: Sample?, disturbedAt: UInt64, at now: UInt64) -> String? {
+        guard let sample, var watch = watches[shard.position], watch.since >= disturbedAt,
+            watch.last.pace == sample.pace
+        else {
+            watches[shard.position] = sample.map { (now, now, $0) }
+            return nil
+        }
+        tally.checks += 1
+        let last = watch.last
+        if sample.isIdle || sample.committed.index > last.committed.index || sample.catchesUpAt != last.catchesUpAt {
+            watch.progressAt = now
+        }
+        watch.last = sample
+        watches[shard.position] = watch
+        let majority = "shard \(shard), whose majority has needed \(sample.pace) µs since \(watch.since) µs,"
+        guard now - watch.progressAt <= sample.limit else {
+            return "\(majority) has committed nothing since \(watch.progressAt) µs"
+        }
+        guard now - watch.since > sample.limit else { return nil }
+        hasJudged = true
+        guard sample.committed.term != last.committed.term, !sample.isPlanned else { return nil }
+        return "\(majority) has got another leader in term \(sample.committed.term)"
+    }
+}
