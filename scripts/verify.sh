@@ -57,6 +57,7 @@ run_slice() {
             step 'scenarios and random faults' scripts/chaos.sh asymmetric-partition gateways-killed city-moves \
                 two-disks-lost all-cities-lost random
             step 'scenarios that must not collapse' scripts/chaos.sh city-returns-at-peak long-disk-stall overload
+            step 'a slow majority' scripts/chaos.sh slow-quorum full-links
             ;;
         gateway)
             step 'PostgreSQL, schemathesis, Chromium' Tests/Judges/gateway-test.sh

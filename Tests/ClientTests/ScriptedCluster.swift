@@ -22,6 +22,8 @@ final class ScriptedCluster {
         var losesReplies = false
         /// Decides, but its replies wait for `release`.
         var holdsReplies = false
+        /// The same for decisions alone, as with a slow quorum.
+        var holdsDecisions = false
         var held: [(connection: UInt32, bytes: [UInt8])] = []
         /// Refuses every request with this.
         var refusal: Refusal?
@@ -140,6 +142,9 @@ final class ScriptedCluster {
                 return reply(connection, at: node) { refusal.encode(request: header.request, into: &$0) }
             }
             let decisions = (0..<submit.count).map { decide(submit[$0], slot: $0, shard: submit.shard) }
+            let heldBefore = nodes[node].holdsReplies
+            nodes[node].holdsReplies = heldBefore || nodes[node].holdsDecisions
+            defer { nodes[node].holdsReplies = heldBefore }
             reply(connection, at: node) { writer in
                 decisions.withUnsafeBufferPointer {
                     Decisions.encode(

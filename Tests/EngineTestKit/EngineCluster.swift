@@ -189,7 +189,10 @@ package final class EngineCluster {
             wall = WallTime(wall.rawValue + 5_000)
             connectAll()
             advancePipes(by: .milliseconds(5))
-            for machine in machines { machine.engine?.tick(now: now, wall: wall(of: machine)) }
+            for machine in machines {
+                measureLinks(of: machine, all: true)
+                machine.engine?.tick(now: now, wall: wall(of: machine))
+            }
             settle()
         }
         watch(.ran, now)
@@ -246,6 +249,7 @@ package final class EngineCluster {
             for machine in machines {
                 if let newcomer = machine.newcomer, turn(newcomer, of: machine) { moved = true }
                 guard let engine = machine.engine else { continue }
+                measureLinks(of: machine, all: false)
                 engine.endIteration(now: now, wall: wall(of: machine))
                 watch(.turned(machine), now)
                 let effects = engine.takeEffects()
@@ -352,6 +356,15 @@ package final class EngineCluster {
         for (from, to) in [(a, b), (b, a)] {
             pipes[[from, to]] = nil
             if let id = machine(from).links.removeValue(forKey: to) { machine(from).closed(id, now: now) }
+        }
+    }
+
+    /// The bytes that wait in the socket of a slow link, which is given by sender and receiver.
+    package func unsentBytes(_ way: [NodeID]) -> Int { pipes[way]?.unsent.count ?? 0 }
+
+    private func measureLinks(of machine: Machine, all: Bool) {
+        machine.engine?.measureLinks(all: all) { id in
+            pipes.isEmpty ? 0 : machine.links.first { $0.value == id }.map { unsentBytes([machine.node, $0.key]) } ?? 0
         }
     }
 

@@ -187,7 +187,7 @@ struct CreditRelayTests {
 
 extension EngineCluster {
     /// Slows the links of a node down; by default all of them, in both directions.
-    fileprivate func slow(_ node: NodeID, to others: [NodeID]? = nil, _ pace: Pace, isOneWay: Bool = false) {
+    func slow(_ node: NodeID, to others: [NodeID]? = nil, _ pace: Pace, isOneWay: Bool = false) {
         for other in others ?? machines.map(\.node) where other != node {
             paces[[node, other]] = pace
             if !isOneWay { paces[[other, node]] = pace }

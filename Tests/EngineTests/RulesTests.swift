@@ -37,6 +37,15 @@ struct RulesTests {
         #expect(pay(within: 500).map { $0 != .accepted } == true)
     }
 
+    @Test func aShardThatWasDownWaitsForASlowDirectory() throws {
+        for node in shard { cluster.kill(node) }
+        scenario.change([.participant(bank(1, status: .suspended))])
+        for node in directory { cluster.slow(node, to: shard, Pace(milliseconds: 2_000)) }
+        for node in shard { cluster.start(node) }
+        try cluster.require(cluster.leader(of: ShardID(1)) != nil)
+        #expect(pay(within: 30_000).map { $0 != .accepted } == true)
+    }
+
     @Test func aDirectoryThatIsDownStopsItForTwoSecondsAtMost() throws {
         for node in shard + directory { cluster.kill(node) }
         for node in shard { cluster.start(node) }

@@ -92,7 +92,7 @@ struct LinkGateTests {
         let gate = LinkGate(to: nil)
         set(gate, outgoing: .cut)
         #expect(send(gate, [.bytes(frame(1)), .slab(Slab(frame(2)))]).isEmpty)
-        #expect(gate.unsentBytes == frame(1).count + frame(2).count)
+        #expect(gate.unsentBytes(now: at(0)) == frame(1).count + frame(2).count)
         #expect(receive(gate, frame(3)) == frame(3), "the other direction is open")
         set(gate, at: 3)
         #expect(gate.nextDue == at(3))
@@ -115,6 +115,13 @@ struct LinkGateTests {
         #expect(gate.nextDue == nil)
         #expect(receive(gate, frame(3), at: 11) == frame(3))
         #expect(report(gate).delayedBytes == UInt64(frame(1).count))
+    }
+
+    @Test func onlyWhatWaitsForTheRateIsUnsent() {
+        let gate = LinkGate(to: NodeID(2), distance: .seconds(1))
+        set(gate, outgoing: .rate(1_000_000))
+        #expect(send(gate, [.bytes(Array(repeating: 0, count: 100_000))]).isEmpty)
+        #expect([0, 25, 100].map { gate.unsentBytes(now: at($0)) } == [100_000, 75_000, 0])
     }
 
     @Test func aRateLetsBytesTrickle() {

@@ -160,8 +160,16 @@ struct RaftOperationTests {
         let partitioned = Self.busy()
         partitioned.act(replica(1)) { $0.logSyncAge(.seconds(1), now: $1, &$2) }
         #expect(partitioned[1].role == .follower)
-        partitioned.run(.seconds(3), partitioned: [replica(2), replica(3)])
-        #expect(partitioned[1].role == .follower, "a replica with a stalled disk campaigned")
+    }
+
+    @Test("a replica that cannot read its log gives way to any other one, and does not campaign")
+    func unreadableLog() {
+        let cluster = Self.busy()
+        cluster.crash(replica(3))
+        cluster.act(replica(1)) { $0.logSyncAge(.zero, unreadableFor: .seconds(1), now: $1, &$2) }
+        #expect(cluster[1].role == .follower)
+        cluster.run(.seconds(3), partitioned: [replica(2)])
+        #expect(cluster[1].role == .follower)
     }
 
     @Test("heartbeats and their replies wait for no disk")

@@ -7,6 +7,7 @@ extension ClientCore {
         let index = Int(connection.rawValue)
         guard connections[index].phase == .connecting else { return }
         connections[index].phase = .handshaking
+        connections[index].roundTrip = now - connections[index].lastProgress
         connections[index].lastProgress = now
         Hello(cluster: topology.cluster, side: .client, name: configuration.name, digest: topologyDigest)
             .encode(request: 0, into: &outputs[index])
@@ -30,7 +31,8 @@ extension ClientCore {
         case .idle, .connecting: return
         case .handshaking:
             let node = connections[index].node
-            nodes[node].distance = min(nodes[node].distance, now - connections[index].lastProgress)
+            connections[index].roundTrip = now - connections[index].lastProgress
+            nodes[node].distance = min(nodes[node].distance, connections[index].roundTrip)
         case .ready, .draining: break
         }
         connections[index].lastProgress = now

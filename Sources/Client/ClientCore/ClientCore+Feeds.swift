@@ -45,7 +45,7 @@ extension ClientCore {
                 let heardAt = nodes[connections[connection].node].lastHeard
                 if streams[at].desertedAt.map({ heardAt >= $0 }) == true { streams[at].desertedAt = nil }
                 keepWitness(of: at, beside: connections[connection].node, now, &out)
-                let timeout = feedTimeout(at: nodes[connections[connection].node])
+                let timeout = feedTimeout(at: nodes[connections[connection].node]) + connections[connection].roundTrip
                 if streams[at].desertedAt != nil || now - connections[connection].lastProgress > timeout {
                     drop(connection, now, &out)
                 }

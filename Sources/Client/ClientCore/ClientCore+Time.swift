@@ -78,7 +78,7 @@ extension ClientCore {
             case .connecting: watchOpening(index, now, &out)
             case _ where nodes[connections[index].node].isAbsent: drop(index, now, &out)
             case .handshaking:
-                if now - connections[index].lastProgress > configuration.giveUpSilent {
+                if now - connections[index].lastProgress > configuration.giveUpSilent + connections[index].roundTrip {
                     drop(index, now, &out)
                 } else {
                     watchOpening(index, now, &out)
@@ -93,8 +93,14 @@ extension ClientCore {
                     continue
                 }
                 let node = connections[index].node
-                let timeout = configuration.silence + nodes[node].distance
-                if silent > configuration.giveUpSilent {
+                let timeout = max(configuration.silence + nodes[node].distance, nodes[node].decisionTime * 2)
+                // Only the quorum may be slow. Its replies would be lost with the connection, again and again.
+                if silent * 2 > configuration.giveUpSilent,
+                    connections[index].pingedAt < connections[index].lastProgress
+                {
+                    ping(on: index, now)
+                }
+                if silent > configuration.giveUpSilent + connections[index].roundTrip * 2 {
                     drop(index, now, &out)
                 } else if silent > timeout, !connections[index].isSuspect {
                     connections[index].isSuspect = true
@@ -117,13 +123,18 @@ extension ClientCore {
             if isOverdue { suspect(node: node, now, &out) }
         } else if let idle = connections.firstIndex(where: { $0.node == node && $0.phase == .ready }) {
             // Only handshakes may be slow. A suspicion would stop the open connections too, so the node is asked first.
-            ClusterRequest().encode(request: MapWatch.request, into: &outputs[idle])
-            markDirty(idle)
+            ping(on: idle, now)
             nodes[node].pingedAt = now
         } else {
             // The node stays the leader of its routes until a probe can go elsewhere: all nodes may be as slow.
             nodes[node].isSuspect = true
         }
+    }
+
+    private mutating func ping(on index: Int, _ now: MonotonicTime) {
+        ClusterRequest().encode(request: MapWatch.request, into: &outputs[index])
+        markDirty(index)
+        connections[index].pingedAt = now
     }
 
     /// The node is silent although replies are due. Its requests stay with it until another node turns out to lead.

@@ -63,6 +63,8 @@ struct NodeSigns {
     var missedAt = MonotonicTime(0)
     /// The shortest time in which the node has replied to a hello. Before the first reply, the client expects a second.
     var distance = MonotonicTime.Span.seconds(1)
+    /// How long the node's last decision took. A slow quorum decides in bursts, and the node is silent between them.
+    var decisionTime = MonotonicTime.Span.zero
     /// The node is silent on every connection although replies or a handshake are due. It may be paused or partitioned.
     var isSuspect = false
     /// The node has refused the last handshake, because it has another topology.
@@ -88,6 +90,10 @@ struct Connection {
     var inflightBytes = 0
     /// When the connection last received bytes, when its first reply became due, or when its phase of opening began.
     var lastProgress = MonotonicTime(0)
+    /// How long the node took to reply to the hello. Before that, how long TCP and TLS took to open the connection.
+    var roundTrip = MonotonicTime.Span.zero
+    /// When the client last sent a request on it only to see whether the node replies.
+    var pingedAt = MonotonicTime(0)
     /// The connection is silent although replies are due.
     var isSuspect = false
     var failures = 0

@@ -125,7 +125,7 @@ public enum Limits {
     /// Largest net debit cap of one participant, in minor units.
     public static let maximumNetDebitCap: UInt64 = 1 << 60
 
-    // Raft
+    // Raft. Slow links and disks make its timeouts longer (RaftReplica+Pace.swift)
     public static let heartbeatInterval = MonotonicTime.Span.milliseconds(50)
     /// Each election timeout is a random time between these two.
     public static let electionTimeoutMinimum = MonotonicTime.Span.milliseconds(300)
@@ -170,6 +170,8 @@ public enum Limits {
     public static let idleEntryInterval: UInt64 = 3_600_000_000
     /// A node closes a link, and dials again, after this silence. A live peer sends node heartbeats.
     public static let linkSilence = MonotonicTime.Span.seconds(1)
+    /// How long a node waits for the first reply on a new link. A longer link counts as cut.
+    public static let longestRoundTrip = MonotonicTime.Span.seconds(10)
 
     // Log
     /// A start reads the whole active segment, so this size bounds the time of a restart.

@@ -30,6 +30,9 @@ extension Engine {
         if connection.decoder.pendingBytes > 0, connection.frameBegan == nil { connection.frameBegan = self.now }
     }
 
+    /// Bytes have arrived that may not be decrypted yet. On a narrow link, a record of TLS takes long to arrive whole.
+    package func heard(on id: ConnectionID, now: MonotonicTime) { links.connections[id]?.heardAt = now }
+
     /// A connection has ended. Its open payments are still decided, but their replies cannot be delivered, and no
     /// originals are read for them. The client sends the same requests again.
     package func closed(_ id: ConnectionID, now: MonotonicTime) {
@@ -69,14 +72,20 @@ extension Engine {
     /// The node calls this after it has given output to a connection, if the socket has not taken all of it. And then
     /// in each tick, for the connections in `slowReaders`.
     package func unsent(_ bytes: Int, on id: ConnectionID) {
-        guard let connection = links.connections[id], !connection.feeds.isEmpty || connection.unsentBytes > 0 else {
-            return
-        }
+        guard let connection = links.connections[id], !connection.feeds.isEmpty || connection.isSlow else { return }
         payments.subscriptions.unsent(bytes, on: connection)
     }
 
     /// Subscribers that have not taken all output yet.
     package var slowReaders: [ConnectionID] { payments.subscriptions.slow.map(\.id) }
+
+    /// Lets the node report the unsent bytes of peers, including those in the kernel that TCP has not sent yet. Call it
+    /// before each `tick` and each `endIteration`. A tick needs all links, and an iteration only the full ones.
+    package func measureLinks(all: Bool, unsentBytes: (ConnectionID) -> Int) {
+        for peer in links.peers where all || peer.room <= 0 {
+            if let connection = peer.connection { connection.unsentBytes = unsentBytes(connection.id) }
+        }
+    }
 
     // MARK: Frames
 

@@ -54,6 +54,7 @@ package final class Engine: NodePart {
         observe(now, wall)
         context.iteration += 1
         guard context.isServing else { return }
+        for peer in links.peers where peer.room <= 0 { replicas.shareRoom(of: peer) }
         drainLog()
         for group in replicas.groups.all where group.applied < group.commit {
             payments.batching.noteWork(now)
@@ -133,6 +134,7 @@ package final class Engine: NodePart {
         if links.linkWatch.isDue(now) {
             links.endSilentLinks()
             links.compareLinks()
+            replicas.measurePaces()
             heartbeats.broadcast()
             payments.heartbeat()
             placement.preferReadyLeaders()
@@ -158,7 +160,7 @@ package final class Engine: NodePart {
     package var tickInterval: MonotonicTime.Span {
         let isIdle =
             phase == .running && !payments.batching.isBusy(now) && !payments.subscriptions.hasBacklog
-            && !replicas.runs.isBuilding
+            && !replicas.runs.isBuilding && links.peers.allSatisfy { $0.room > 0 && !$0.outflow.hasBacklog }
             && !replicas.scrubber.isHurried && replicas.groups.all.allSatisfy { $0.raft.leader != nil }
         return isIdle ? Limits.idleTickInterval : Limits.tickInterval
     }

@@ -30,7 +30,9 @@ final class NodeHeartbeats: NodePart {
             return
         }
         group.catchUp.heard(commit: commit, applied: group.applied, now: now)
-        if lead.canDecide { group.clearing?.availability.heardLeader(of: lead.term, now: now) }
+        guard lead.canDecide else { return }
+        let delay = group.raft.leader.map { links.delay(to: $0.node) } ?? .zero
+        group.clearing?.availability.heardLeader(of: lead.term, delay: delay, now: now)
     }
 
     private var heartbeat: NodeHeartbeat {
@@ -38,6 +40,7 @@ final class NodeHeartbeats: NodePart {
             isDiskFull: replicas.isDiskFull, isUnreached: links.clientReach.isUnreached,
             isUntried: links.clientReach.isUntried(now: now),
             directoryVersion: replicas.servedDirectory?.version ?? .zero, windows: payments.windows, sentAt: now,
+            syncAge: replicas.persists.age(now: now), longestSync: replicas.persists.longestWait(now: now),
             leads: replicas.groups.all.filter { $0.isLeader }.map {
                 .init(
                     shard: $0.shard, term: $0.raft.term, commit: $0.isReady ? $0.commit : nil,
@@ -59,10 +62,11 @@ final class NodeHeartbeats: NodePart {
     private func address(_ heartbeat: NodeHeartbeat, to peer: Peer) {
         var heartbeat = heartbeat
         heartbeat.echo = peer.roundTrip.echo(now: now)
+        heartbeat.delay = peer.ownDelay
         heartbeat.mark = replicas.diskMark(for: peer)
         heartbeat.receiverMark = peer.mark
         heartbeat.redirected = peer.redirects.lasting
-        links.sendFrame(.nodeHeartbeat, to: peer.node) { heartbeat.encode(into: &$0) }
+        peer.writeHeartbeat { links.sendFrame(.nodeHeartbeat, to: peer.node) { heartbeat.encode(into: &$0) } }
     }
 
     func receive(_ heartbeat: NodeHeartbeat, from node: NodeID, _ connection: Connection) {

@@ -23,6 +23,8 @@ package struct FollowerStatus: Hashable, Sendable {
     package var lag: Int
     /// When the leader last heard from the follower.
     package var lastHeard: MonotonicTime
+    /// Whether that was within the shortest election timeout, allowing for a slow link.
+    package var isResponsive: Bool
     package var isVoter: Bool
 }
 
@@ -39,6 +41,9 @@ struct FollowerProgress: Sendable {
     private var inflight = Deque<(lastIndex: LogIndex, entries: Int, bytes: Int)>()
     var inflightEntries = 0
     var inflightBytes = 0
+    /// See `RaftReplica.setRoom`, and whether entries wait for more of it.
+    var room = Int.max
+    var isHeldBack = false
     /// Sequence of the newest append message.
     var appendSequence: UInt64 = 0
     /// After a probe or a lost connection: the leader sends nothing until a reply to `appendSequence` or later arrives.
@@ -66,7 +71,8 @@ struct FollowerProgress: Sendable {
     /// Sequence of the first heartbeat that notified the follower that its removal is committed.
     var departSequence: UInt64?
 
-    /// Enough for round trips of up to about a second.
+    /// On a round trip of more than a second, a reply is matched with an earlier heartbeat than its own. The sample is
+    /// then less certain, but not wrong.
     private static let maximumClockProbes = 20
 
     init(replica: ReplicaID, next: LogIndex, now: MonotonicTime) {
@@ -81,7 +87,7 @@ struct FollowerProgress: Sendable {
     /// Remembers when this heartbeat left. Read rounds send many heartbeats; only some of them are remembered.
     mutating func noteClockProbe(_ sequence: UInt64, at now: MonotonicTime) {
         if let last = clockProbes.last, (now - last.at) * 2 < Limits.heartbeatInterval { return }
-        if clockProbes.count == Self.maximumClockProbes { clockProbes.removeFirst() }
+        if clockProbes.count == Self.maximumClockProbes { clockProbes.removeLast() }
         clockProbes.append((sequence, now))
     }
 

@@ -29,7 +29,7 @@ extension RaftReplica {
     package mutating func challengeLeader(
         preferring successors: [NodeID], wantsToLead: Bool = true, now: MonotonicTime, _ effects: inout [RaftEffect]
     ) {
-        guard halted == nil, role == .follower, leader != nil, mayCampaign else { return }
+        guard halted == nil, role == .follower, leader != nil, mayCampaign, !hasSlowDisk else { return }
         observe(now, wall)
         challenge = Challenge(
             successors: successors, endsAt: self.now + Limits.electionTimeoutMaximum, wantsToLead: wantsToLead,
@@ -42,7 +42,9 @@ extension RaftReplica {
     }
 
     private var openChallenge: Challenge? {
-        guard let challenge, now < challenge.endsAt, role == .follower, mayCampaign else { return nil }
+        guard let challenge, now < challenge.endsAt, role == .follower, mayCampaign, !hasSlowDisk else {
+            return nil
+        }
         return challenge
     }
 

@@ -48,7 +48,7 @@ extension RaftReplica {
             if voter == me {
                 ahead.append(0)
             } else if let position = follower(voter), let clock = followers[position].clock,
-                now - clock.at < Limits.electionTimeoutMaximum
+                now - clock.at < Limits.electionTimeoutMaximum + delay(of: voter)
             {
                 ahead.append(clock.aheadMicros)
             }
@@ -119,9 +119,12 @@ extension RaftReplica {
         switch clock {
         case .agreed: false
         case .skewed: true
-        case .unknown:
-            if now - leaderSince >= Limits.electionTimeoutMinimum, case .split = compareClocks() { true } else { false }
+        case .unknown: if haveAllReplied, case .split = compareClocks() { true } else { false }
         }
+    }
+
+    private var haveAllReplied: Bool {
+        followers.allSatisfy { now - leaderSince >= Limits.electionTimeoutMinimum + delay(of: $0.replica) }
     }
 
     /// Whether this follower's clock allows it to lead. This matters only if the leader transfers leadership because of
@@ -135,12 +138,16 @@ extension RaftReplica {
 
     // MARK: - Samples
 
-    /// Reads a follower's clock from the reply to a heartbeat. The way back takes half of the round trip.
+    /// Reads a follower's clock from the reply to a heartbeat (Cristian, 1989).
+    ///
+    /// The follower has read it at some moment of the round trip: a queue may have held up either direction. So the
+    /// reply gives a range. The leader keeps what it has believed so far, as far as the range allows that.
     mutating func sampleClock(_ position: Int, _ theirs: WallTime, _ report: RaftMessage.FollowerReport) {
         let sentAt = followers[position].takeClockProbe(report.sequence)
         guard let sentAt, wall > .zero, theirs > .zero else { return }
-        let wayBack = Self.micros(now - sentAt) / 2
-        followers[position].clock = (Self.micros(theirs) + wayBack - Self.micros(wall), now)
+        let least = Self.micros(theirs) - Self.micros(wall)
+        let believed = followers[position].clock?.aheadMicros ?? 0
+        followers[position].clock = (min(max(believed, least), least + Self.micros(now - sentAt)), now)
         if case .unknown = clock { checkClock() }
     }
 

@@ -28,6 +28,7 @@ extension RaftReplica {
 
     mutating func tickElection(_ effects: inout [RaftEffect]) {
         guard now >= electionDeadline, now >= suspectAfter else { return }
+        guard isElecting ? !awaitsSlowElection() : now >= electionDeadline + campaignDelay else { return }
         leader = nil
         guard mayCampaign else {
             role = .follower
@@ -37,7 +38,16 @@ extension RaftReplica {
         startPreVote(&effects)
     }
 
-    /// Whether this replica may campaign: it has no fence, its disk responds, and it is a voter.
+    /// How long after its election deadline this replica begins an election, because something is slow. One with a slow
+    /// disk lets the others try first. But it does campaign, because it may have the newest log.
+    private var campaignDelay: MonotonicTime.Span {
+        (leader.map(delay) ?? .zero) + (hasSlowDisk ? Limits.electionTimeoutMaximum : .zero)
+    }
+
+    /// A vote has become durable, however long that took. The next step of the election gets a whole timeout.
+    mutating func awaitNextStep() { electionDeadline = max(electionDeadline, now + Limits.electionTimeoutMinimum) }
+
+    /// Whether this replica may campaign: it has no fence, it can read its log, and it is a voter.
     ///
     /// Two kinds of non-voters campaign too, because nobody else may be able to win. They do not count themselves for a
     /// vote, a commit or a read, and they hand over after their first commit:
@@ -48,16 +58,16 @@ extension RaftReplica {
         let isLeaving = memberships.currentIndex > commit && memberships.previous.isVoter(me)
         let isNeeded = hasRefusedOlderLog && memberships.current.isLearner(me)
         return (memberships.current.isVoter(me) || isLeaving || isNeeded) && fence.isEmpty && !awaitsRecovery
-            && syncAge <= Limits.leaderSyncWarning
+            && unreadableFor <= Limits.leaderSyncWarning
     }
 
-    private var mayVote: Bool { !fence.contains(.noVote) }
+    package var mayVote: Bool { !fence.contains(.noVote) && halted == nil }
 
     /// Whether this replica leads, or has heard from the leader within the shortest election timeout.
     package var leaderIsLive: Bool {
         if role == .leader { return true }
-        guard leader != nil, let leaderHeardAt else { return false }
-        return now - leaderHeardAt < Limits.electionTimeoutMinimum
+        guard let leader, let leaderHeardAt else { return false }
+        return now - leaderHeardAt < Limits.electionTimeoutMinimum + delay(of: leader)
     }
 
     /// The leader of this term has sent a message. Halts and returns false if the term already had another leader.
@@ -69,6 +79,8 @@ extension RaftReplica {
         if role != .follower || leader == nil { becomeFollower(term: term, leader: replica, &effects) }
         leaderHeardAt = now
         hasRefusedOlderLog = false
+        isElecting = false
+        slowElectionEnds = now
         quickRounds = 0
         resetElectionDeadline()
         return true
@@ -118,6 +130,7 @@ extension RaftReplica {
             term = newTerm
             vote = nil
             hardStateChanged = true
+            isElecting = newLeader == nil
             forgetTerm()
         }
         role = .follower
@@ -138,6 +151,7 @@ extension RaftReplica {
 
     private mutating func startPreVote(_ effects: inout [RaftEffect]) {
         role = .preCandidate
+        isElecting = true
         granted = [me]
         refused = []
         announce(&effects)
@@ -163,6 +177,7 @@ extension RaftReplica {
         term = term.next
         forgetTerm()
         role = .candidate
+        isElecting = true
         leader = nil
         vote = me
         granted = []
@@ -178,6 +193,7 @@ extension RaftReplica {
     /// The candidate's own vote and its log are durable, so it may request votes now.
     mutating func requestVotes(_ effects: inout [RaftEffect]) {
         hasRequestedVotes = true
+        awaitNextStep()
         granted.append(me)
         for voter in memberships.current.voters where voter != me { requestVote(of: voter, &effects) }
         tally(&effects)
@@ -229,6 +245,10 @@ extension RaftReplica {
             return
         }
         send(.preVoteReply(granted: true), to: message.from, term: message.term, &effects)
+        // A replica that cannot win asks again and again. A slow election could not finish between two of its requests.
+        guard message.term > yieldedIn || electionDelay == .zero else { return }
+        yieldedIn = message.term
+        isElecting = true
         if role == .preCandidate { role = .follower }
         if role == .follower {
             let hold = now + Limits.disconnectElectionDelayMaximum * 2
@@ -270,6 +290,9 @@ extension RaftReplica {
             hardStateChanged = true
             persistHardState(&effects)
         }
+        // A pre-vote of this replica that succeeds now would only depose the winner.
+        if role == .preCandidate { role = .follower }
+        isElecting = true
         resetElectionDeadline()
         let reply = RaftMessage(group: group, from: me, to: message.from, term: term, body: .voteReply(granted: true))
         if hardStateIsDurable {

@@ -11,6 +11,7 @@ extension RaftReplica {
         leader = me
         leaderSince = now
         hasRefusedOlderLog = false
+        isElecting = false
         scheduleHeartbeat()
         sequence = 0
         transfer = nil
@@ -70,7 +71,7 @@ extension RaftReplica {
         let heard = Quorum.reached(by: members) { voter in
             if voter == me { return now }
             guard let position = follower(voter), !followers[position].isRecovering else { return MonotonicTime(0) }
-            return followers[position].lastHeard
+            return followers[position].lastHeard + delay(of: voter)
         }
         return heard.map { now - $0 <= Limits.electionTimeoutMaximum } ?? false
     }
@@ -113,7 +114,10 @@ extension RaftReplica {
 
     // MARK: - Sending
 
-    mutating func sendAppends(_ position: Int, _ effects: inout [RaftEffect]) {
+    /// - Parameter used: the bytes of the follower's room that this call has already used.
+    mutating func sendAppends(_ position: Int, used: Int = 0, _ effects: inout [RaftEffect]) {
+        var room = followers[position].room - used
+        followers[position].isHeldBack = false
         while !followers[position].loading, !followers[position].waitsForReply {
             let next = followers[position].next
             switch followers[position].state {
@@ -127,34 +131,38 @@ extension RaftReplica {
                 effects.append(.needsSnapshot(for: followers[position].replica))
                 return
             }
+            guard room > 0 else { return followers[position].isHeldBack = true }
             if next < log.cacheFirst, next <= log.lastIndex {
                 if let failed = followers[position].loadFailedAt, now - failed < Limits.heartbeatInterval { return }
                 followers[position].loading = true
                 let replica = followers[position].replica
-                effects.append(.loadEntries(for: replica, from: next, maxBytes: Limits.maximumEntryBytes))
+                effects.append(.loadEntries(for: replica, from: next, maxBytes: min(room, Limits.maximumEntryBytes)))
                 return
             }
             let most = max(1, Limits.maximumInflightEntries - followers[position].inflightEntries)
-            sendAppend(position, previousTerm, oneMessage(of: log.entries(from: next), atMost: most), &effects)
+            let entries = oneMessage(of: log.entries(from: next), atMost: most, room: room)
+            room -= sendAppend(position, previousTerm, entries, &effects)
         }
     }
 
-    /// The first of these entries: at least one, and as many as fit into one message.
-    private func oneMessage(of entries: some Sequence<RaftEntry>, atMost most: Int) -> [RaftEntry] {
+    /// The first of these entries: at least one, and as many as fit into one message and into `room` bytes.
+    private func oneMessage(of entries: some Sequence<RaftEntry>, atMost most: Int, room: Int) -> [RaftEntry] {
         var message: [RaftEntry] = []
         var bytes = 0
         for entry in entries {
             bytes += entry.payload.count
-            if message.count == most || (!message.isEmpty && bytes > Limits.maximumEntryBytes) { break }
+            if message.count == most || (!message.isEmpty && bytes > min(room, Limits.maximumEntryBytes)) { break }
             message.append(entry)
         }
         return message
     }
 
+    /// Returns the bytes of the entries.
     private mutating func sendAppend(
         _ position: Int, _ previousTerm: Term, _ entries: [RaftEntry], _ effects: inout [RaftEffect]
-    ) {
+    ) -> Int {
         sequence += 1
+        let bytes = entries.reduce(0) { $0 + $1.payload.count }
         let probe = followers[position].state == .probe
         let append = RaftMessage.Append(
             sequence: sequence, previousIndex: followers[position].next.previous, previousTerm: previousTerm,
@@ -163,9 +171,10 @@ extension RaftReplica {
         if probe {
             followers[position].waitsForReply = true
         } else if let last = entries.last {
-            followers[position].sent(through: last.index, bytes: entries.reduce(0) { $0 + $1.payload.count })
+            followers[position].sent(through: last.index, bytes: bytes)
         }
         send(.append(append), to: followers[position].replica, &effects)
+        return bytes
     }
 
     /// The result of `RaftEffect.loadEntries`: consecutive entries from the requested index, or none after an error.
@@ -179,32 +188,38 @@ extension RaftReplica {
         let state = followers[position].state
         let next = followers[position].next
         let usable = state == .probe || state == .replicate
+        var used = 0
         if usable, let first = entries.first, first.index == next,
             let previousTerm = log.term(at: first.index.previous), areOurs(entries)
         {
             followers[position].loadFailedAt = nil
-            sendLoaded(position, previousTerm, entries, &effects)
+            used = sendLoaded(position, previousTerm, entries, &effects)
         } else if usable, entries.isEmpty || entries[0].index == next {
             followers[position].loadFailedAt = self.now
         }
-        sendAppends(position, &effects)
+        sendAppends(position, used: used, &effects)
         finish(&effects)
     }
 
     /// Sends all entries of a read from disk, even beyond `Limits.maximumInflightEntries`. A light load leaves
     /// hundreds of small entries in one read, and those that are not sent now would have to be read again. A probe is
-    /// a single message.
+    /// a single message. If other groups have filled the link during the read, one entry still passes.
+    ///
+    /// - Returns: the bytes of the entries that were sent.
     private mutating func sendLoaded(
         _ position: Int, _ previousTerm: Term, _ entries: [RaftEntry], _ effects: inout [RaftEffect]
-    ) {
+    ) -> Int {
+        let room = followers[position].room
+        var used = 0
         var rest = entries[...]
         var previousTerm = previousTerm
         repeat {
-            let message = oneMessage(of: rest, atMost: Limits.maximumInflightEntries)
-            sendAppend(position, previousTerm, message, &effects)
+            let message = oneMessage(of: rest, atMost: Limits.maximumInflightEntries, room: room - used)
+            used += sendAppend(position, previousTerm, message, &effects)
             previousTerm = message[message.count - 1].term
             rest.removeFirst(message.count)
-        } while !rest.isEmpty && followers[position].state == .replicate
+        } while !rest.isEmpty && followers[position].state == .replicate && used < room
+        return used
     }
 
     /// Whether entries from disk belong to this log: they must be consecutive and have the terms that the log has.

@@ -37,7 +37,7 @@ extension RaftReplica {
         followers.filter { $0.departing == nil }.map {
             FollowerStatus(
                 replica: $0.replica, state: $0.state, match: $0.match, lag: max(0, log.lastIndex - $0.match),
-                lastHeard: $0.lastHeard, isVoter: membership.isVoter($0.replica))
+                lastHeard: $0.lastHeard, isResponsive: isResponsive($0), isVoter: membership.isVoter($0.replica))
         }
     }
 }

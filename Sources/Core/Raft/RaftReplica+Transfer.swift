@@ -1,7 +1,7 @@
 import SuanpanClearingModel
 
-// A leader can transfer its leadership (Raft thesis §3.10). It does so by itself if its log thread has not synced for
-// too long, or if its clock does not agree with its voters' clocks (see RaftReplica+Clocks.swift).
+// A leader can transfer its leadership (Raft thesis §3.10). It does so by itself if its disk is slow and a better quorum
+// exists, if it cannot read its log, or if its clock does not agree with its voters' clocks (RaftReplica+Clocks.swift).
 
 /// A running transfer of leadership. The leader accepts no proposals until the target leads or the deadline passes.
 struct Transfer: Sendable {
@@ -29,19 +29,25 @@ extension RaftReplica {
         observe(now, wall)
         if let transfer { return .alreadyTransferring(transfer.target) }
         guard let chosen = transferTarget(target) else { return .noTarget }
-        transfer = Transfer(target: chosen, deadline: self.now + Limits.leadershipTransferTimeout)
+        // The target has to store the last entries, and then its vote. A sync that never ends must not count here.
+        let time = Limits.leadershipTransferTimeout + delay(of: chosen) + pace(of: chosen).longestSync * 2
+        transfer = Transfer(target: chosen, deadline: self.now + time)
         continueTransfer(&effects)
         finish(&effects)
         return .started(chosen)
     }
 
     /// The replica that should lead because its node is preferred, after it has been up to date for
-    /// `Limits.preferredLeaderStable`. The caller decides when to transfer, and how many shards at once.
+    /// `Limits.preferredLeaderStable`, unless its disk is slow or its clock differs. The caller decides when to
+    /// transfer, and how many shards at once.
     package var wantsPreferredTransfer: ReplicaID? {
         guard role == .leader, transfer == nil, let since = preferredStableSince,
-            now - since >= Limits.preferredLeaderStable
+            now - since >= Limits.preferredLeaderStable, let voter = preferredVoter,
+            // The wait for one disk varies twofold, and the shard must not leave it again at once.
+            pace(of: voter).syncTime * 2 <= Limits.leaderSyncWarning,
+            follower(voter).flatMap({ followers[$0].clock })?.aheadMicros.magnitude ?? 0 <= Limits.clockTolerance
         else { return nil }
-        return preferredVoter
+        return voter
     }
 
     private var preferredVoter: ReplicaID? {
@@ -57,7 +63,7 @@ extension RaftReplica {
                 follower.state == .probe || follower.state == .replicate, !follower.isRecovering,
                 follower.stateWantedAt.map({ now - $0 >= .seconds(3) }) ?? true
             else { return false }
-            return now - follower.lastHeard < Limits.electionTimeoutMinimum && hasFitClock(follower)
+            return isResponsive(follower) && hasFitClock(follower)
         }
         return suitable.max { $0.match < $1.match }?.replica
     }
@@ -78,7 +84,7 @@ extension RaftReplica {
             transfer = nil
         }
         notePreferred()
-        if transfer == nil, now >= nextForcedTransfer, clockUnfit || syncAge > Limits.leaderSyncWarning {
+        if transfer == nil, now >= nextForcedTransfer, clockUnfit || hasWorseDisk(for: Limits.leaderSyncWarning) {
             nextForcedTransfer = now + Limits.leaderSyncFailure
             transferLeadership(to: nil, now: now, &effects)
         }
@@ -88,7 +94,7 @@ extension RaftReplica {
         guard let voter = preferredVoter, let position = follower(voter) else { return preferredStableSince = nil }
         let follower = followers[position]
         let isStable =
-            follower.state == .replicate && now - follower.lastHeard < Limits.electionTimeoutMinimum
+            follower.state == .replicate && isResponsive(follower)
             && log.lastIndex - follower.match <= Limits.maximumUncommittedEntries
         if !isStable { preferredStableSince = nil } else if preferredStableSince == nil { preferredStableSince = now }
     }
@@ -105,17 +111,29 @@ extension RaftReplica {
 
     /// Reports the age of the node's oldest write that is not durable yet. Call it about as often as `tick`.
     ///
-    /// Above 500 ms a leader transfers leadership, and other replicas do not campaign. At 1 s a leader steps down.
-    package mutating func logSyncAge(_ age: MonotonicTime.Span, now: MonotonicTime, _ effects: inout [RaftEffect]) {
+    /// From 500 ms on, a leader that has a better quorum transfers leadership, and other replicas campaign later. At
+    /// 1 s such a leader steps down.
+    ///
+    /// - Parameter unreadableFor: how long the caller has been unable to read a committed entry. Such a replica can
+    ///   decide nothing. So after the same times it gives way to any other one, and does not campaign at all.
+    package mutating func logSyncAge(
+        _ age: MonotonicTime.Span, unreadableFor: MonotonicTime.Span = .zero, now: MonotonicTime,
+        _ effects: inout [RaftEffect]
+    ) {
         guard halted == nil else { return }
         observe(now, wall)
         syncAge = age
+        self.unreadableFor = unreadableFor
         if role == .leader { checkSyncAge(&effects) }
         finish(&effects)
     }
 
+    private func hasWorseDisk(for time: MonotonicTime.Span) -> Bool {
+        unreadableFor >= time || syncAge >= time && hasBetterQuorum
+    }
+
     mutating func checkSyncAge(_ effects: inout [RaftEffect]) {
-        guard syncAge >= Limits.leaderSyncFailure else { return }
+        guard hasWorseDisk(for: Limits.leaderSyncFailure) else { return }
         if memberships.current.voters == [me] { return }  // No other replica could lead instead.
         RareEvent.steppedDownForDisk.happened()
         stepDown(&effects)

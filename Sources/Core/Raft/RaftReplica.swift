@@ -34,6 +34,8 @@ package struct RaftReplica: Sendable {
     package var preferred: NodeID?
     /// Set by the caller while this replica has much to apply. It then lets others campaign first.
     package var isBehind = false
+    /// Set by the caller, for the replicas that it is connected to; see RaftReplica+Pace.swift.
+    package var paces: [PeerPace] = []
 
     // The Raft paper calls this "state on all servers".
     package internal(set) var role = RaftRole.follower
@@ -77,7 +79,14 @@ package struct RaftReplica: Sendable {
     /// Since it last knew a leader, this replica has refused a candidate whose log is older. See `mayCampaign`.
     var hasRefusedOlderLog = false
     /// Age of the node's oldest write that is not synced yet.
-    var syncAge = MonotonicTime.Span(nanoseconds: 0)
+    var syncAge = MonotonicTime.Span.zero
+    /// For how long the caller has been unable to read a committed entry.
+    var unreadableFor = MonotonicTime.Span.zero
+    /// Since it last knew a leader, this replica has taken part in an election. See `awaitsSlowElection`.
+    var isElecting = false
+    var slowElectionEnds = MonotonicTime(0)
+    /// The last term for which this replica has granted a pre-vote.
+    var yieldedIn = Term.zero
 
     // Trust
     package internal(set) var fence: Fence {
@@ -266,6 +275,7 @@ package struct RaftReplica: Sendable {
         guard halted == nil else { return }
         observe(now, wall)
         if hardStateIsDurable {
+            if !votesWaitingForDisk.isEmpty { awaitNextStep() }
             for message in votesWaitingForDisk { effects.append(.send(message)) }
             votesWaitingForDisk.removeAll()
             if role == .candidate, !hasRequestedVotes { requestVotes(&effects) }

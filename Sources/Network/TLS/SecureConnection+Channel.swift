@@ -45,6 +45,7 @@ extension SecureConnection {
     package func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         guard phase != .closed else { return }
         hasRead = true
+        hasPartialRecord = true
         var buffer = unwrapInboundIn(data)
         if heldBytes == 0 { handle(&buffer) }
         if phase != .closed, buffer.readableBytes > 0 {
@@ -171,6 +172,7 @@ extension SecureConnection {
             if !queue.isEmpty { flushWanted = true }
         case .plaintext(let bytes):
             guard phase == .open else { return }
+            hasPartialRecord = false
             delegate?.connection(self, received: bytes)
         case .inputEnded:
             guard phase == .open else { return }

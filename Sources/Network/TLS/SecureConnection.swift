@@ -91,6 +91,8 @@ package final class SecureConnection: ChannelInboundHandler {
     var receiving = false
     /// Whether bytes have arrived since the last `channelReadComplete`.
     var hasRead = false
+    /// Whether the last bytes from the socket gave no plaintext, because the rest of their record is still on its way.
+    package internal(set) var hasPartialRecord = false
     var pumping = false
     var flushWanted = false
     var closeNotifyLeft = false
@@ -123,6 +125,17 @@ package final class SecureConnection: ChannelInboundHandler {
 
     package var isClosed: Bool { phase == .closed }
     package var queuedBytes: Int { queue.byteCount }
+    /// Encrypted bytes that NIO has not written yet, and those in the kernel that TCP has not sent yet. Costs a system
+    /// call.
+    package var socketBytes: Int {
+        guard let context else { return 0 }
+        var inKernel: Int32 = 0
+        // SIOCOUTQNSD of <linux/sockios.h>. If the call fails, the number stays 0.
+        _ = try? context.pipeline.syncOperations.withUnsafeTransportIfAvailable(of: NIOBSDSocket.Handle.self) {
+            ioctl($0, 0x894B, &inKernel)
+        }
+        return Int(inKernel) + ((try? context.channel.syncOptions?.getOption(.bufferedWritableBytes)) ?? 0)
+    }
     /// Everything that this connection keeps in memory for its peer.
     package var waitingBytes: Int { queue.byteCount + heldBytes + unsentReplies }
 

@@ -48,7 +48,7 @@ extension ClearingNode: NodeStage {
             connection.receiveLargePieces()
             connection.keepBuffers()
         } else {
-            // Raft limits how much is sent to another node. For a client that never reads, only this limits the queue.
+            // The engine limits what waits for another node. For a client that never reads, only this limits the queue.
             connection.queueLimit = Limits.connectionWindowBytes * 2
             if let refused = engine.admit(id, limit: connectionLimits.clients).flatMap({ connections[$0] }) {
                 connectionLimits.turnAway(refused)?.abort()
@@ -65,6 +65,8 @@ extension ClearingNode: NodeStage {
     }
 
     package func connectionReadComplete(_ connection: SecureConnection) {
+        let id = ConnectionID(connection.token)
+        if connection.hasPartialRecord, gates[id]?.holdsIncoming != true { engine.heard(on: id, now: clock.monotonic) }
         scheduleIteration()
         if connection.isQueued { endLongIteration() }
     }

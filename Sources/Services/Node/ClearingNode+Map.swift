@@ -57,6 +57,10 @@ extension ClearingNode {
                 guard isNew else { return }
                 log.write(.peerUnreachable, ["peer": "\(peer.id)", "error": "\(reason)"])
             })
+        // Short attempts find a node soon after a partition, but never succeed on a long link. So one side is patient.
+        if peer.id > configuration.node {
+            dial.connector.timeout = .nanoseconds(Int64(Limits.longestRoundTrip.nanoseconds))
+        }
         dials.append(dial)
         dial.connector.want()
     }

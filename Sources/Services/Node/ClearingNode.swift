@@ -163,6 +163,7 @@ package final class ClearingNode: NIOScheduledCallbackHandler {
         isInIteration = true
         defer { isInIteration = false }
         while let connection = scheduler.next(now: clock.monotonic) { connection.resume() }
+        measureLinks(all: false)
         let start = clock.monotonic
         engine.endIteration(now: start, wall: clock.wall)
         let effects = engine.takeEffects()
@@ -193,11 +194,19 @@ package final class ClearingNode: NIOScheduledCallbackHandler {
         isInIteration = true
         defer { isInIteration = false }
         limitClientMemory()
-        for id in engine.slowReaders {
-            engine.unsent((connections[id]?.queuedBytes ?? 0) + (gates[id]?.unsentBytes ?? 0), on: id)
-        }
+        for id in engine.slowReaders { engine.unsent(queuedBytes(on: id), on: id) }
+        measureLinks(all: true)
         engine.tick(now: clock.monotonic, wall: clock.wall, hasReadSockets: hasReadSockets)
         scheduleIteration()
+    }
+
+    /// Output that waits for the socket. An injected bandwidth or partition holds it back as a full socket would.
+    private func queuedBytes(on id: ConnectionID) -> Int {
+        (connections[id]?.queuedBytes ?? 0) + (gates[id]?.unsentBytes(now: clock.monotonic) ?? 0)
+    }
+
+    private func measureLinks(all: Bool) {
+        engine.measureLinks(all: all) { queuedBytes(on: $0) + (connections[$0]?.socketBytes ?? 0) }
     }
 
     func completed(_ batch: DiskBatch) {
@@ -215,7 +224,7 @@ package final class ClearingNode: NIOScheduledCallbackHandler {
             connection.send(throughGate(parts, to: id))
             connection.flush()
             // Subscribers that read slowly get no more until they have taken this.
-            let unsent = connection.queuedBytes + (gates[id]?.unsentBytes ?? 0)
+            let unsent = connection.queuedBytes + (gates[id]?.unsentBytes(now: clock.monotonic) ?? 0)
             if unsent > 0 { engine.unsent(unsent, on: id) }
         }
         for id in effects.close { closeConnection(id) }

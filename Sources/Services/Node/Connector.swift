@@ -34,6 +34,8 @@ package final class Connector {
     private let port: Int
     private let localAddress: String?
     private let names: HostNames
+    /// How long one attempt may take.
+    var timeout = TimeAmount.seconds(1)
     private let isNeeded: () -> Bool
     private let make: () throws -> SecureConnection
     private let failed: (SocketError) -> Void
@@ -96,7 +98,7 @@ package final class Connector {
     private func connect() {
         state = .connecting
         ClientBootstrap(group: loop)
-            .connectTimeout(.seconds(1))
+            .connectTimeout(timeout)
             .channelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture { try channel.configure(timeout: socketTimeout) }
             }

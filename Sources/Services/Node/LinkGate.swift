@@ -64,8 +64,11 @@ package final class LinkGate {
         if incoming.heldBytes + outgoing.heldBytes > Self.maximumHeldBytes { isBroken = true }
     }
 
-    /// Output that waits here, and that the peer cannot have yet.
-    package var unsentBytes: Int { outgoing.heldBytes }
+    /// Output that a socket would still hold: what waits for the bandwidth, or for the end of a partition. Bytes that
+    /// are only delayed are on their way.
+    package func unsentBytes(now: MonotonicTime) -> Int { outgoing.unsentBytes(now: now) }
+
+    var holdsIncoming: Bool { isBroken || incoming.mustWait }
 
     /// When the owner must call `release` next; `nil` while nothing waits.
     package var nextDue: MonotonicTime? {
@@ -94,9 +97,9 @@ private struct Direction {
         var part: OutputQueue.Part
     }
 
-    /// With a rate, large parts are released in pieces of this size, as on a slow link. If they arrived all at once,
-    /// the other node would hear nothing for seconds, and end the connection.
-    private static let pieceBytes = 16 << 10
+    /// With a rate, large parts are released in pieces, as on a slow link. If they arrived all at once, the other node
+    /// would hear nothing for seconds, and end the connection. A piece is a packet, or what passes in 10 ms.
+    private static func pieceBytes(at rate: UInt64) -> Int { max(1_460, Int(clamping: rate / 100)) }
 
     var distance: MonotonicTime.Span
     private var fault = NodeFaults.Way()
@@ -115,6 +118,12 @@ private struct Direction {
     /// `nil` while nothing waits, and during a partition.
     var nextDue: MonotonicTime? { fault.isPartitioned ? nil : held.first?.due }
 
+    func unsentBytes(now: MonotonicTime) -> Int {
+        if fault.isPartitioned { return heldBytes }
+        let bytes = (lineIsFree - now).milliseconds / 1_000 * Double(fault.bytesPerSecond ?? 0)
+        return Int(min(bytes, Double(heldBytes)))
+    }
+
     mutating func set(_ fault: NodeFaults.Way, _ now: MonotonicTime) {
         guard fault != self.fault else { return }
         self.fault = fault
@@ -132,7 +141,7 @@ private struct Direction {
 
     private mutating func append(_ part: OutputQueue.Part, _ now: MonotonicTime) {
         guard let rate = fault.bytesPerSecond else { return append(part, due: now) }
-        for piece in part.pieces(of: Self.pieceBytes) {
+        for piece in part.pieces(of: Self.pieceBytes(at: rate)) {
             let time = UInt64(piece.count) * 1_000_000_000 / max(rate, 1)
             lineIsFree = max(lineIsFree, now) + MonotonicTime.Span(nanoseconds: time)
             append(piece, due: lineIsFree)

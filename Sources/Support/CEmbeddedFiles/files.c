@@ -169,6 +169,8 @@ static const suanpan_file files[] = {
 #embed "../../../cluster/scenarios/disk-wiped.yaml"
     NEXT("scenarios/flapping-link.yaml")
 #embed "../../../cluster/scenarios/flapping-link.yaml"
+    NEXT("scenarios/full-links.yaml")
+#embed "../../../cluster/scenarios/full-links.yaml"
     NEXT("scenarios/gateways-killed.yaml")
 #embed "../../../cluster/scenarios/gateways-killed.yaml"
     NEXT("scenarios/growth-at-peak.yaml")
@@ -201,6 +203,8 @@ static const suanpan_file files[] = {
 #embed "../../../cluster/scenarios/ring-partition.yaml"
     NEXT("scenarios/rolling-restart-under-load.yaml")
 #embed "../../../cluster/scenarios/rolling-restart-under-load.yaml"
+    NEXT("scenarios/slow-quorum.yaml")
+#embed "../../../cluster/scenarios/slow-quorum.yaml"
     NEXT("scenarios/three-disks-replaced.yaml")
 #embed "../../../cluster/scenarios/three-disks-replaced.yaml"
     NEXT("scenarios/two-disks-lost.yaml")

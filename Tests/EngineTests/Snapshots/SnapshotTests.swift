@@ -67,6 +67,27 @@ struct SnapshotTests {
         }
     }
 
+    @Test("finish on a narrow link, in pieces that hold up no vote")
+    func narrowLink() throws {
+        let scenario = try Scenario(shards: 1) {
+            Self.small(&$0)
+            $0.snapshotChunkBytes = 512 << 10
+        }
+        let cluster = scenario.cluster
+        let dead = try Self.follower(cluster)
+        cluster.kill(dead)
+        _ = try Self.expired(scenario, without: dead)
+        cluster.slow(dead, Pace(bytesPerSecond: 10_000))
+        cluster.start(dead)
+        var mostUnsent = 0
+        for _ in 0..<600 where !cluster.isLevel {
+            cluster.run(milliseconds: 100)
+            mostUnsent = max(mostUnsent, cluster.paces.keys.map(cluster.unsentBytes).max() ?? 0)
+        }
+        let isInstalled = cluster.isLevel && cluster.machine(dead).has(.snapshotApplied)
+        #expect(isInstalled && mostUnsent < 20_000, "\(mostUnsent)")
+    }
+
     @Test("bring back a replica that lacks what the others' logs no longer hold")
     func laggard() throws {
         let (scenario, cluster, dead, kept) = try Self.lagging()

@@ -39,7 +39,9 @@ final class Connection {
     var pendingBytes = 0
     /// The subscriptions of this connection.
     var feeds: [Feed] = []
-    /// Output that the other side has not taken yet. Known only for connections with subscriptions.
+    /// All output that the node has taken from the engine.
+    var takenBytes = 0
+    /// Output that the other side has not taken yet. Known only for peers, and for connections with subscriptions.
     var unsentBytes = 0
     /// Whether `Subscriptions` waits for the other side to take more output.
     var isSlow = false

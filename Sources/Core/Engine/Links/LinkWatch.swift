@@ -31,7 +31,7 @@ struct LinkWatch {
     /// Whether the node has had time to read what others sent, so that it may suspect a silent peer.
     func maySuspect(_ now: MonotonicTime) -> Bool { now >= suspectAfter }
 
-    func isSilent(_ link: Connection, now: MonotonicTime) -> Bool {
-        maySuspect(now) && !link.isClosing && now - link.heardAt >= Limits.linkSilence
+    func isSilent(_ link: Connection, for limit: MonotonicTime.Span, now: MonotonicTime) -> Bool {
+        maySuspect(now) && !link.isClosing && now - link.heardAt >= limit
     }
 }

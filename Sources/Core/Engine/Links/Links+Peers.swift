@@ -77,11 +77,15 @@ extension Links {
     func endSilentLinks() {
         let pause = linkWatch.noteStall(now)
         if pause >= Limits.minimumTimeout { context.emit(.nodeStalled, ["milliseconds": "\(Int(pause.milliseconds))"]) }
-        for link in peers.compactMap(\.connection) { endIfSilent(link) }
+        for peer in peers {
+            // Heartbeats follow each other closely however long the link is, but the first one needs a round trip.
+            let limit = peer.heartbeat == nil ? Limits.longestRoundTrip : Limits.linkSilence
+            if let link = peer.connection { endIfSilent(link, for: limit) }
+        }
     }
 
-    private func endIfSilent(_ link: Connection) {
-        guard linkWatch.isSilent(link, now: now) else { return }
+    private func endIfSilent(_ link: Connection, for limit: MonotonicTime.Span) {
+        guard linkWatch.isSilent(link, for: limit, now: now) else { return }
         reset(link, "does not respond")
         context.emit(.linkSilent, ["peer": link.authority.summary])
     }
@@ -99,9 +103,10 @@ extension Links {
         for connection in connections.all where !connection.isClosing {
             if case .outsider = connection.kind, now - connection.openedAt >= .seconds(5) { dismiss(connection) }
             if case .handshake = connection.kind {
-                // A network failure may have interrupted the handshake between two nodes.
-                if connection.authority.node != nil { endIfSilent(connection) }
-                if linkWatch.maySuspect(now), now - connection.openedAt >= .seconds(5) {
+                // A network failure may have interrupted a handshake between two nodes. The other node dials meanwhile.
+                if connection.authority.node != nil {
+                    endIfSilent(connection, for: Limits.longestRoundTrip)
+                } else if linkWatch.maySuspect(now), now - connection.openedAt >= .seconds(5) {
                     refuseAndClose(connection, .malformed, "no hello within 5 s")
                 }
             }
@@ -133,6 +138,27 @@ extension Links {
         guard let connection = peer(node)?.connection else { return }
         connection.output.write { $0.frame(type, request: 0, body) }
         markDirty(connection)
+    }
+
+    /// Like `sendFrame`, for a frame that is asked for or sent again and again. A flooded link does not get it.
+    func offerFrame(_ type: FrameType, to node: NodeID, _ body: (inout WireWriter) -> Void) {
+        if peer(node)?.outflow.isFlooded == false { sendFrame(type, to: node, body) }
+    }
+
+    /// The size for the next piece of a snapshot, of a sorted run or of old entries, so that no vote waits long for it.
+    func pieceBytes(for node: NodeID, atMost most: Int) -> Int { min(most, peer(node)?.outflow.limit ?? most) }
+
+    /// See `Peer.delay`.
+    func delay(to node: NodeID) -> MonotonicTime.Span { peer(node)?.delay ?? .zero }
+
+    /// Like `delay`, but also for a node that has proved its identity, and whose hello is still on its way.
+    /// O(connections) without a link to the node.
+    func expectedDelay(to node: NodeID) -> MonotonicTime.Span {
+        guard !isConnected(to: node) else { return delay(to: node) }
+        let greeted = connections.all.filter {
+            if case .handshake = $0.kind { $0.authority.node == node } else { false }
+        }
+        return greeted.map { now - $0.openedAt }.max() ?? .zero
     }
 
     func requestEntries(_ shard: ShardID, _ range: IndexRange, of node: NodeID) {

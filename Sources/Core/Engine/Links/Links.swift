@@ -79,6 +79,7 @@ final class Links: NodePart {
     func takeOutput(_ id: ConnectionID) -> [OutputQueue.Part] {
         guard let connection = connections[id] else { return [] }
         connection.isDirty = false
+        connection.takenBytes += connection.output.byteCount
         context.metrics.bytesSent += UInt64(connection.output.byteCount)
         if case .peer = connection.kind { context.metrics.bytesSentToPeers += UInt64(connection.output.byteCount) }
         return connection.output.drain()

@@ -22,6 +22,12 @@ final class Peer {
     private var small = WireWriter()
     /// Messages with entries. Each gets its own frame.
     private var large: [RaftMessage] = []
+    private var largeBytes = 0
+    /// The newest reply to a heartbeat of each shard, while the link takes no heartbeats.
+    private var lateReplies: [RaftMessage] = []
+    private(set) var outflow = Outflow()
+    /// The position in `GroupTable.all` of the group that may send first when the link has room again.
+    var nextSender = 0
     private(set) var heartbeat: NodeHeartbeat?
     /// The last mark that the peer has sent, also on an earlier connection.
     private(set) var mark = DiskMark.blank
@@ -59,6 +65,39 @@ final class Peer {
         hasOtherTopology = false
         silence = PeerSilence()
         roundTrip = RoundTrip()
+        outflow = Outflow()
+    }
+
+    /// How long a message and its reply take now, as the two nodes have measured it; zero without a connection. It
+    /// grows while a large frame arrives at either end, but not while the link is silent.
+    var delay: MonotonicTime.Span { max(ownDelay, heartbeat?.delay ?? .zero) }
+
+    /// What this node has measured of `delay`. Before the first echo, the handshake shows it.
+    var ownDelay: MonotonicTime.Span {
+        connection.map { roundTrip.current(now: $0.heardAt) ?? $0.heardAt - $0.openedAt } ?? .zero
+    }
+
+    /// How many more bytes may be written to the link; see `Outflow`.
+    var room: Int { outflow.room(at: position) }
+
+    private var position: Int {
+        connection.map { $0.takenBytes + $0.output.byteCount + largeBytes + small.count } ?? 0
+    }
+
+    /// Call it after the node has reported the unsent bytes, and before anything more is sent.
+    func measureOutflow(now: MonotonicTime) {
+        guard let connection else { return }
+        outflow.measure(position: connection.takenBytes, unsent: connection.unsentBytes, now: now)
+        guard outflow.takesHeartbeats, !lateReplies.isEmpty else { return }
+        for reply in exchange(&lateReplies, with: []) { add(reply) }
+    }
+
+    /// Calls `write` unless the link is too full for heartbeats.
+    func writeHeartbeat(_ write: () -> Void) {
+        guard outflow.takesHeartbeats else { return }
+        let before = position
+        write()
+        outflow.wroteHeartbeat(bytes: position - before, upTo: position)
     }
 
     /// Whether the peer has just been silent for too long. Call it at every tick.
@@ -73,6 +112,8 @@ final class Peer {
         replica = nil
         small = WireWriter()
         large = []
+        largeBytes = 0
+        lateReplies = []
         heartbeat = nil
         report = nil
     }
@@ -91,10 +132,16 @@ final class Peer {
 
     func add(_ message: RaftMessage) {
         guard isConnected else { return }
-        if case .append(let append) = message.body, !append.entries.isEmpty {
+        switch message.body {
+        case .append(let append) where !append.entries.isEmpty:
             large.append(message)
-        } else {
-            message.encodeFields(into: &small)
+            largeBytes += FrameHeader.size + message.encodedSize
+        case .heartbeatReply where !outflow.takesHeartbeats:
+            // The next heartbeat may come in another interval without heartbeats, so this reply is not dropped.
+            lateReplies.removeAll { $0.group == message.group }
+            lateReplies.append(message)
+        case .heartbeat, .heartbeatReply: writeHeartbeat { message.encodeFields(into: &small) }
+        default: message.encodeFields(into: &small)
         }
     }
 
@@ -108,6 +155,7 @@ final class Peer {
             message.encode(into: &output)
         }
         large.removeAll(keepingCapacity: true)
+        largeBytes = 0
         guard small.count > 0 else { return }
         Self.beginFrame(of: small.count, in: &output)
         output.write(small)

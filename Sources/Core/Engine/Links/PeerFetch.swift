@@ -2,7 +2,7 @@ import SuanpanClearingModel
 
 /// Asks one peer after the other for something that this node lacks: old entries, blocks of a sorted run, or records.
 struct PeerFetch {
-    /// How long a peer may take for its reply.
+    /// How long a peer may take for its reply, beside the delay of its link.
     let timeout: MonotonicTime.Span
     /// The peers that did not have it, or did not reply.
     private(set) var tried: [NodeID] = []
@@ -23,7 +23,8 @@ struct PeerFetch {
 
     /// Whether a reply may still come: the asked peer is connected, and its time is not over.
     func awaitsReply(over links: Links) -> Bool {
-        pending.map { links.now - $0.at < timeout && links.isConnected(to: $0.node) } ?? false
+        pending.map { links.now - $0.at < timeout + links.delay(to: $0.node) * 2 && links.isConnected(to: $0.node) }
+            ?? false
     }
 
     /// The asked peer, if there is one, did not help. It is not asked again.

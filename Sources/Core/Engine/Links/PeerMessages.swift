@@ -59,6 +59,11 @@ struct NodeHeartbeat: WireStruct, Equatable {
     var sentAt: MonotonicTime
     /// By the receiver's clock; `nil` = the sender has no heartbeat of the receiver yet.
     var echo: MonotonicTime?
+    /// The sender's `Peer.ownDelay` for this link.
+    var delay = MonotonicTime.Span.zero
+    /// How slow the sender's disk is; see `PeerPace`.
+    var syncAge = MonotonicTime.Span.zero
+    var longestSync = MonotonicTime.Span.zero
     var leads: [Leadership]
     var hashes: [StateHash]
     /// The nodes that the sender is connected to.
@@ -85,6 +90,9 @@ struct NodeHeartbeat: WireStruct, Equatable {
         try coder.check(windows.isPossible, "known windows", windows.open.rawValue)
         try coder.field(&sentAt)
         try coder.field(&echo)
+        try coder.span(&delay)
+        try coder.span(&syncAge)
+        try coder.span(&longestSync)
         try coder.list(&leads, countAs: UInt16.self, "leaderships", atMost: Int(UInt16.max))
         try coder.list(&hashes, countAs: UInt16.self, "state hashes", atMost: Int(UInt16.max))
         try coder.ids(&links, countAs: UInt16.self, "links", atMost: Limits.maximumNodes)
@@ -128,5 +136,14 @@ struct ResyncRequest: WireStruct {
         try coder.field(&shard)
         try coder.field(&after)
         try coder.count(&position, "resync records", atMost: Int(Int32.max))
+    }
+}
+
+extension FieldCoder {
+    /// Whole milliseconds in four bytes, so that no sum of such times can overflow.
+    fileprivate mutating func span(_ value: inout MonotonicTime.Span) throws(WireError) {
+        var milliseconds = UInt32(clamping: value.nanoseconds / 1_000_000)
+        try field(&milliseconds)
+        value = .milliseconds(UInt64(milliseconds))
     }
 }

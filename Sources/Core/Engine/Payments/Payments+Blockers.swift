@@ -104,16 +104,17 @@ extension Payments {
     /// Whether this node leads the shard, and has been unable to decide for two seconds.
     func isStalled(_ shard: ShardID) -> Bool {
         guard let group = replicas.groups[shard], group.isLeader else { return false }
-        let silence = group.clearing.flatMap { canDecide($0) ? nil : $0.availability.silence(now: now) }
-        return silence ?? stall(of: group) >= .seconds(2)
+        let time = group.clearing.map { canDecide($0) ? .zero : $0.availability.silence(now: now) } ?? stall(of: group)
+        return time >= .seconds(2)
     }
 
-    /// Whether this node leads the shard, and would decide a payment that came now.
+    /// Whether this node leads the shard, and would decide a payment that came now. A slow shard decides too, as long
+    /// as its entries do not take far longer than the last one did.
     func canDecide(_ shard: ClearingShard) -> Bool {
         let group = shard.group
-        guard group.isReady, !replicas.isDiskFull, !shard.areRunsBehind, !shard.ledger.openDays.isEmpty,
-            now < shard.rules.paysUntil, group.mayStamp(in: context), stall(of: group) < .milliseconds(500),
-            leader(of: shard.shard)?.waitsAfterLoss != true
+        guard let leader = leader(of: shard.shard), !replicas.isDiskFull, !shard.areRunsBehind,
+            !shard.ledger.openDays.isEmpty, now < shard.rules.paysUntil, group.mayStamp(in: context),
+            stall(of: group) < .milliseconds(500) + leader.commitTime * 2, !leader.waitsAfterLoss
         else { return false }
         return Quorum.outcome(of: group.raft.membership) { voter in
             voter.node == me.node

@@ -31,22 +31,20 @@ final class CreditRouter: NodePart {
         self.replicas = replicas
     }
 
-    /// Sends a message to the leader of its shard. Returns `false` if there is no way: the caller then keeps the
-    /// message and tries again. A message that was sent may still be lost, so batches are repeated until confirmed.
+    /// Sends a message to the leader of its shard. Returns `false` if there is no way, or it is full: the caller then
+    /// keeps the message and tries again. A sent message may still be lost, so batches are repeated until confirmed.
     ///
     /// - Parameter way: any number. It chooses the relay, so messages with the same one stay in order.
     func deliver(_ message: CreditMessage, way: UInt64) -> Bool {
         let shard = message.ends.receiver
-        if replicas.groups[shard]?.isLeader == true {
-            loopback.waiting.append(message)
-            return true
+        // A leader that is not ready yet would drop the message.
+        if let group = replicas.groups[shard], group.isLeader {
+            if group.isReady { loopback.waiting.append(message) }
+            return group.isReady
         }
         let leader = links.leaders[shard].flatMap { links.peer($0.node) }
-        // A slow link gets the message too, because a relay with an older program drops it.
-        if let leader { send(message, to: leader.node) }
-        if let leader, isGood(leader), leader.heartbeat?.leads.contains(where: { $0.shard == shard }) == true {
-            return true
-        }
+        let lead = leader?.heartbeat?.leads.first { $0.shard == shard }
+        if let leader, lead != nil, isGood(leader) { return lead?.commit != nil && send(message, to: leader) }
         // This node does not hear of an election beyond a cut link. So any replica there may lead.
         let hidden = links.peers.filter { peer in
             !isGood(peer) && (peer === leader || context.map.wanted(shard).contains(peer.node))
@@ -54,20 +52,23 @@ final class CreditRouter: NodePart {
         let relays = links.peers.filter { relay in
             isGood(relay) && hidden.contains { relay.heartbeat?.links.contains($0.node) == true }
         }
-        guard !relays.isEmpty else { return leader?.isConnected == true }
-        let relay = relays[Int(way % UInt64(relays.count))]
-        if relay !== leader { send(message, to: relay.node) }
-        return true
+        guard !relays.isEmpty else { return lead?.commit != nil && send(message, to: leader) }
+        return send(message, to: relays[Int(way % UInt64(relays.count))])
     }
 
     private func isGood(_ peer: Peer) -> Bool { peer.heartbeat != nil && !peer.quality.isSlow(now: now) }
 
-    private func send(_ message: CreditMessage, to node: NodeID) {
+    /// Credits finish work that is begun, so twice as many bytes may wait before them as before new entries.
+    @discardableResult
+    private func send(_ message: CreditMessage, to peer: Peer?) -> Bool {
+        guard let peer, peer.isConnected, peer.room + peer.outflow.limit > 0 else { return false }
+        let node = peer.node
         switch message {
         case .batch(let batch): links.sendFrame(.creditBatch, to: node) { $0.raw(batch.bytes.bytes) }
         case .confirmation(let confirmation):
             links.sendFrame(.creditConfirmation, to: node) { confirmation.encode(into: &$0) }
         }
+        return true
     }
 
     /// Passes on a message for a shard that another node leads. It must come from the sending shard's leader, and not
@@ -76,7 +77,7 @@ final class CreditRouter: NodePart {
         guard links.leaders[message.ends.sender]?.node == node, let leader = links.leaders[message.ends.receiver]?.node,
             leader != node, leader != me.node
         else { return }
-        send(message, to: leader)
+        send(message, to: links.peer(leader))
     }
 }
 

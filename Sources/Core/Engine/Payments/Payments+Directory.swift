@@ -73,7 +73,7 @@ extension Payments {
     /// Sends the directory's changes after `cursor` to the leader of a shard.
     func sendDirectory(after cursor: DirectoryVersion, for shard: ShardID, to node: NodeID) {
         guard let update = replicas.directoryUpdate(after: cursor) else { return }
-        links.sendFrame(.directoryUpdate, to: node) {
+        links.offerFrame(.directoryUpdate, to: node) {
             $0.id(shard)
             update.encode(into: &$0)
         }
@@ -81,6 +81,6 @@ extension Payments {
 
     func receive(_ request: ResyncRequest, from node: NodeID) {
         guard let page = replicas.resyncPage(for: request) else { return }
-        links.sendFrame(.resyncReply, to: node) { page.encode(into: &$0) }
+        links.offerFrame(.resyncReply, to: node) { page.encode(into: &$0) }
     }
 }

@@ -83,7 +83,7 @@ extension Payments {
         guard shard.queue.hasRoom(for: submit.count, of: account),
             connection.pendingRequests + requests <= Limits.connectionWindowRequests,
             connection.pendingBytes + bytes <= Limits.connectionWindowBytes, duplicateCheck.hasRoom(for: account),
-            !shard.areRunsBehind && !isFlooded(leader, by: account) || submit.onlyEndsPayments
+            !shard.areRunsBehind && !leader.waitsForLinks && !isFlooded(leader, by: account) || submit.onlyEndsPayments
         else { return Refusal(.overloaded) }
         return nil
     }
@@ -102,7 +102,7 @@ extension Payments {
         guard leader.replica.queue[account] >= Limits.maximumRecords / 4, let oldest = leader.closed.first else {
             return false
         }
-        return now - oldest.entry.closedAt > .milliseconds(200)
+        return now - oldest.entry.closedAt > ShardLeader.longestWait
     }
 
     /// Looks the records up, and puts them into the open entry together with their facts. If that needs the disk, the

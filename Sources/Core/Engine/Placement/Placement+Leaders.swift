@@ -72,8 +72,7 @@ extension Placement {
         }
         let fit = group.raft.followerStatus.filter {
             nodes.contains($0.replica.node) && $0.isVoter && $0.state == .replicate
-                && handicap(of: $0.replica.node) < .servesNobody
-                && now - $0.lastHeard < Limits.electionTimeoutMinimum
+                && handicap(of: $0.replica.node) < .servesNobody && $0.isResponsive
         }
         guard let target = fit.max(by: { rank($0) < rank($1) })?.replica else { return false }
         replicas.raft(of: group) { $0.transferLeadership(to: target, now: now, &$1) }

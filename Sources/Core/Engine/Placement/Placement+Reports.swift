@@ -30,7 +30,7 @@ extension Placement {
         var writer = WireWriter()
         report.encode(into: &writer)
         for peer in links.peers {
-            links.sendFrame(.nodeReport, to: peer.node) { frame in writer.withBytes { frame.raw($0) } }
+            links.offerFrame(.nodeReport, to: peer.node) { frame in writer.withBytes { frame.raw($0) } }
         }
     }
 

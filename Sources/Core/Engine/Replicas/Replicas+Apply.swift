@@ -96,8 +96,8 @@ extension Replicas {
     /// Reads again after a second if the disk could not return the entries. Some errors pass, for example a lack of
     /// file descriptors.
     ///
-    /// - Returns: how long this replica has been unable to apply. Raft treats this time like the time of a slow disk
-    ///   sync, so the replica leaves the leadership to others. If the replica led, it could never become ready.
+    /// - Returns: how long this replica has been unable to apply. Raft then leaves the leadership to others. If the
+    ///   replica led, it could never become ready.
     func retryRead(of group: Group) -> MonotonicTime.Span {
         guard group.stuckSince != nil || group.readFailedAt != nil else { return MonotonicTime.Span(nanoseconds: 0) }
         // The entries of a failed read may be applied by now, from another read or from a snapshot.

@@ -27,11 +27,11 @@ extension Replicas {
         case .persistHardState(let state, let sequence):
             if state.isRecovering != log.hardState(of: group.shard).isRecovering { reportFence(state, of: group) }
             persists.add(sequence, of: group, at: log.appendHardState(state, shard: group.shard), now: now)
-        case .send(let message):
-            if group.comparison.trusts(message.to.node) { links.peer(message.to.node)?.add(message) }
+        case .send(let message): if group.comparison.trusts(message.to.node) { send(message) }
         case .committed(let index): group.commit = max(group.commit, index)
         case .becameLeader(let term):
             group.leaderSince = now
+            for peer in links.peers { group.raft.setRoom(peer.room, for: peer.node) }
             links.leaders.learn(me.node, leads: group.shard, in: term)
             context.emit(.leader, of: group.shard, ["term": "\(term)"])
             raise(.nodeHeartbeatDue)
@@ -67,6 +67,13 @@ extension Replicas {
         }
     }
 
+    private func send(_ message: RaftMessage) {
+        guard let peer = links.peer(message.to.node) else { return }
+        peer.add(message)
+        guard case .append = message.body, peer.room <= 0 else { return }
+        for group in groups.all { group.raft.setRoom(0, for: peer.node) }
+    }
+
     private func reportFence(_ state: HardState, of group: Group) {
         // In a new group, every replica is recovering until the bootstrap ends. This is normal, so the event is not
         // important.
@@ -78,7 +85,7 @@ extension Replicas {
     /// The log is durable up to `logSequence`. Notifies each group's Raft replica which of its writes are durable, with
     /// one call for each group.
     func durable(through logSequence: LogSequence) {
-        persists.release(through: logSequence)
+        persists.release(through: logSequence, now: now)
         for group in groups.all {
             guard let sequence = group.persisted else { continue }
             group.persisted = nil
@@ -104,15 +111,42 @@ extension Replicas {
     /// - Parameter hasReadSockets: if false, no replica suspects its leader or its followers.
     func tick(hasReadSockets: Bool) {
         for peer in links.peers where hasReadSockets && peer.fallsSilent(now: now) { suspect(peer) }
+        for peer in links.peers where peer.isConnected { shareRoom(of: peer) }
         let syncAge = persists.age(now: now)
         for group in groups.all {
-            let age = max(syncAge, retryRead(of: group))
+            let unreadableFor = retryRead(of: group)
             raft(of: group) {
                 if !hasReadSockets { $0.holdFailureDetection(now) }
                 $0.tick(now: now, wall: wall, &$1)
-                $0.logSyncAge(age, now: now, &$1)
+                $0.logSyncAge(syncAge, unreadableFor: unreadableFor, now: now, &$1)
             }
             if group.postponed.isDue(now) { refusePostponed(group) }
+        }
+    }
+
+    /// Lets this node's leaders send what has waited for room on a link. They take turns.
+    func shareRoom(of peer: Peer) {
+        peer.measureOutflow(now: now)
+        let first = peer.nextSender
+        for step in groups.all.indices {
+            let position = (first + step) % groups.all.count
+            guard groups.all[position].isLeader, case let room = peer.room else { continue }
+            raft(of: groups.all[position]) { $0.sendEntries(to: peer.node, room: room, &$1) }
+            if peer.room < room { peer.nextSender = position + 1 }
+        }
+    }
+
+    /// Tells each replica how slow its peers are. Runs at every heartbeat.
+    func measurePaces() {
+        for group in groups.all {
+            group.raft.paces.removeAll(keepingCapacity: true)
+            for other in group.comparison.others {
+                guard let peer = links.peer(other.node), let heartbeat = peer.heartbeat else { continue }
+                group.raft.paces.append(
+                    PeerPace(
+                        node: peer.node, roundTrip: peer.delay, syncAge: heartbeat.syncAge,
+                        longestSync: heartbeat.longestSync, mayVote: other.summary.mayVote && other.dispute == nil))
+            }
         }
     }
 

@@ -110,8 +110,11 @@ final class SnapshotSender: NodePart {
         guard let current = transfer, let content = current.content, !current.isReading,
             current.section < content.sections.count
         else { return }
-        let chunk = UInt64(context.configuration.snapshotChunkBytes)
-        guard current.sent - current.acknowledged < chunk * Self.window else { return }
+        let node = current.follower.node
+        let chunk = UInt64(links.pieceBytes(for: node, atMost: context.configuration.snapshotChunkBytes))
+        // One chunk may always be under way, so a snapshot finishes on a link that entries keep full.
+        let window = links.peer(node).map { $0.room > 0 } == true ? chunk * Self.window : 1
+        guard current.sent - current.acknowledged < window else { return }
         let section = content.sections[current.section]
         transfer?.isReading = true
         let count = Int(min(chunk, section.length - current.offset))

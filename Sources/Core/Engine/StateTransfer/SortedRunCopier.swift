@@ -83,9 +83,11 @@ final class SortedRunCopier: NodePart {
             let token = try reader.u64()
             let name = try SortedRunName(decoding: &reader)
             let first = Int(try reader.u32())
-            let count = try reader.count("blocks of a run", atMost: SortedRunRepair.blocksAtOnce)
+            let wanted = try reader.count("blocks of a run", atMost: SortedRunRepair.blocksAtOnce)
+            let size = SortedRunRepair.blockBytes
+            let count = links.pieceBytes(for: node, atMost: wanted * size) / size
             replicas.runs.read(first..<first + count, of: name) { [unowned self] blocks in
-                links.sendFrame(.runReply, to: node) {
+                links.offerFrame(.runReply, to: node) {
                     $0.u64(token)
                     $0.raw(blocks.bytes)
                 }
@@ -96,8 +98,10 @@ final class SortedRunCopier: NodePart {
             guard fetch.asked == node, token == self.token, let repair = replicas.runs.repair else { return }
             budget.spend(blocks.count, rate: replicas.copyRate, now: now)
             context.metrics.fetchedRunBytes += UInt64(blocks.count)
+            let asked = repair.wanted
             repair.take(blocks)
-            if repair.wanted == nil { fetch.reset() } else { fetch.skipAsked() }
+            // Over a narrow link, a peer sends only the first blocks.
+            if repair.wanted != asked { fetch.reset() } else { fetch.skipAsked() }
             requestBlocks()
         }
     }

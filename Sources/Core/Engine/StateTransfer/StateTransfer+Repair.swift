@@ -68,8 +68,8 @@ extension StateTransfer {
         guard from <= applied, !replicas.log.holes(of: shard).contains(where: { $0.contains(from) }) else {
             return respond(request, [], to: node)
         }
-        replicas.readLog(shard, from: from, maxBytes: context.configuration.repairReplyBytes) {
-            [unowned self, request] entries, _ in
+        let maxBytes = links.pieceBytes(for: node, atMost: context.configuration.repairReplyBytes)
+        replicas.readLog(shard, from: from, maxBytes: maxBytes) { [unowned self, request] entries, _ in
             respond(request, entries, to: node)
         }
     }
@@ -86,7 +86,7 @@ extension StateTransfer {
         let reply = RepairReply(
             shard: shard, from: range.from, next: next.flatMap { $0 <= range.through ? $0 : nil },
             startTerm: given.isEmpty && range.from == start.index ? start.term : nil, entries: given)
-        links.sendFrame(.repairReply, to: node) { reply.encode(into: &$0) }
+        links.offerFrame(.repairReply, to: node) { reply.encode(into: &$0) }
     }
 
     func receive(_ reply: RepairReply, from node: NodeID) {

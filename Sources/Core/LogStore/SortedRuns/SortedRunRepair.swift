@@ -12,6 +12,7 @@ import SuanpanWire
 package final class SortedRunRepair {
     /// One MiB.
     package static let blocksAtOnce = 256
+    package static let blockBytes = SortedRunBlocks.size
 
     /// The blocks that the owner should request from a peer now. It then calls `take` or `giveUp`.
     package var wanted: Range<Int>? { wrong.first.map { $0..<wrong[wrong.count - 1] + 1 } }

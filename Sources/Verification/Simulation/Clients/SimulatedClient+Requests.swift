@@ -38,7 +38,8 @@ extension SimulatedClient {
                 }
                 let isPatient = intent.timeout >= ServedDuringFaults.limit
                 if role == .payer, isPatient {
-                    world.expectService(of: instruction, within: sendsBatches ? ServedDuringFaults.limit : intent.timeout)
+                    world.expectService(
+                        of: instruction, within: sendsBatches ? ServedDuringFaults.limit : intent.timeout)
                 }
                 if sendsBatches, isPatient {
                     if intent.token != batch.token + UInt64(batch.records.count) || batch.records.count == 16 {

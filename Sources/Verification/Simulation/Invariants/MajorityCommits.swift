@@ -22,6 +22,10 @@ struct MajorityCommits: Invariant {
         var catchesUpAt: LogIndex?
         /// Whether the leader of that term leads because the map prefers it, replicas move, or clients miss a node.
         var isPlanned: Bool
+        /// Whether a link between its replicas has a limited bandwidth.
+        var hasNarrowLink: Bool
+        /// When a node last fell silent for a moment. Its peers cannot tell that from its death.
+        var stalledAt: UInt64
 
         /// In microseconds.
         var limit: UInt64 { 3_000_000 + 10 * pace }
@@ -29,6 +33,10 @@ struct MajorityCommits: Invariant {
 
     /// For each shard with a working majority: since when nothing has changed for it, and its last progress.
     private var watches: [(since: UInt64, progressAt: UInt64, last: Sample)?]
+
+    /// The shards whose followers have replaced a leader because its links were full. An idle link looks better than a
+    /// full one that is just as narrow, so a shard may move once without a gain (decision record 0057).
+    private var moved: Set<ShardID> = []
 
     init(shards: Int) { watches = Array(repeating: nil, count: shards) }
 
@@ -58,7 +66,9 @@ struct MajorityCommits: Invariant {
         }
         guard now - watch.since > sample.limit else { return nil }
         hasJudged = true
-        guard sample.committed.term != last.committed.term, !sample.isPlanned else { return nil }
+        guard sample.committed.term != last.committed.term, !sample.isPlanned, now > sample.stalledAt + sample.limit
+        else { return nil }
+        if sample.hasNarrowLink, moved.insert(shard).inserted { return nil }
         return "\(majority) has got another leader in term \(sample.committed.term)"
     }
 }

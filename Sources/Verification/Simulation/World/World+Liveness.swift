@@ -61,12 +61,15 @@ extension World {
             service.expectCredits(among: canDeliverCredits ? prompt : [], at: now, checker.replay)
             checker.report(ServedDuringFaults.self, service.judge(at: now, checker.replay))
             // Moving replicas may change the majorities for ever, so the end is set once.
-            if now <= start { end = max(start, (shards.compactMap(checker.majorityCommits.settlesAt).max() ?? 0) + span) }
+            if now <= start {
+                end = max(start, (shards.compactMap(checker.majorityCommits.settlesAt).max() ?? 0) + span)
+            }
         }
     }
 
     private func judge(_ shard: ShardID) {
-        let memberships = [checker.members[shard.position]] + checker.proposedMemberships[shard.position].map(\.membership)
+        let memberships =
+            [checker.members[shard.position]] + checker.proposedMemberships[shard.position].map(\.membership)
         let majorities = memberships.compactMap(bestMajority)
         let majority = majorities.count == memberships.count ? majorities.max { $0.pace < $1.pace } : nil
         let details = checker.majorityCommits.judge(
@@ -113,17 +116,21 @@ extension World {
 
     private func sample(of shard: ShardID, _ majority: Majority) -> MajorityCommits.Sample {
         func replica(on machine: Machine) -> RaftInspection? {
-            machine.engine.flatMap { (0..<$0.inspectedGroups).lazy.map($0.inspectGroup).first { $0.shard == shard } }?.raft
+            machine.engine.flatMap { (0..<$0.inspectedGroups).lazy.map($0.inspectGroup).first { $0.shard == shard } }?
+                .raft
         }
         let index = checker.references[shard.position].committed
         let term = checker.references[shard.position][index].term
         let leader = machines.first { replica(on: $0).map { $0.role == .leader && $0.term == term } ?? false }
         let shortest = majority.voters.compactMap { replica(on: $0)?.lastIndex }.min() ?? index
+        let places = checker.members[shard.position].voters.map { machine($0.node).position }
         let movesReplicas = map.number > mapAtRest
         return MajorityCommits.Sample(
             pace: majority.pace, committed: (index, term), isIdle: leader.flatMap(replica)?.lastIndex == index,
             catchesUpAt: majority.bandwidth != nil && shortest < index ? shortest : nil,
-            isPlanned: leader?.node == map.wanted(shard).first || movesReplicas || clientRoundTrip == nil)
+            isPlanned: leader?.node == map.wanted(shard).first || movesReplicas || clientRoundTrip == nil,
+            hasNarrowLink: places.contains { from in places.contains { network[from, $0].bandwidth != nil } },
+            stalledAt: stalledAt)
     }
 
     /// The longest injected round trip between a client and a running node; `nil` if one of these links is cut.
@@ -138,7 +145,9 @@ extension World {
     private func paymentTime(_ majority: Majority) -> UInt64? {
         guard let clientRoundTrip else { return nil }
         let pace = majority.pace + clientRoundTrip
-        let clientLinks = (machines.count..<network.ends).flatMap { client in machines.map { network[$0.position, client] } }
+        let clientLinks = (machines.count..<network.ends).flatMap { client in
+            machines.map { network[$0.position, client] }
+        }
         // A request causes up to about 500 bytes on a link, and heartbeats need up to 30 KB in a second.
         let bandwidth = ([majority.bandwidth] + clientLinks.map(\.bandwidth)).compactMap { $0 }.min()
         let hasBandwidth = bandwidth.map { $0 >= 30_000 + 500 * load } ?? true

@@ -94,7 +94,10 @@ extension World {
 
     func latency(_ from: Int, _ to: Int) -> UInt64 {
         var microseconds = parameters.latency + networkRandom.below(parameters.jitter + 1)
-        if networkRandom.oneIn(network[from, to].lossInterval) { microseconds += SimulatedWire.retransmission }
+        if case let interval = network[from, to].lossInterval, networkRandom.oneIn(interval) {
+            microseconds += SimulatedWire.retransmission
+            if interval == SimulatedNetwork.Way.usualLossInterval, max(from, to) < machines.count { stalledAt = now }
+        }
         return microseconds + network[from, to].delay
     }
 
@@ -104,17 +107,19 @@ extension World {
         if case .client = wire.sides[1 - side].end { machine.engine?.unsent(wire.sides[1 - side].bytes, on: id) }
     }
 
-    /// Reports to a node how many bytes still wait for its peers and slow subscribers, as `ClearingNode` does in each
-    /// tick.
+    /// Reports to a node how many bytes still wait for its slow subscribers, as `ClearingNode` does in each tick.
     func noteSlowReaders(of machine: Machine) {
         guard let engine = machine.engine else { return }
-        for id in engine.slowReaders { engine.unsent(wire(of: machine, id).map(unsentBytes) ?? 0, on: id) }
+        for id in engine.slowReaders { engine.unsent(wire(of: machine, id)?.0.sides[1].bytes ?? 0, on: id) }
+    }
+
+    func measureLinks(of machine: Machine, all: Bool) {
+        machine.engine?.measureLinks(all: all) { wire(of: machine, $0).map(unsentBytes) ?? 0 }
     }
 
     /// Bytes that wait in the socket of one side. A blocked path takes nothing, because nothing is acknowledged.
     private func unsentBytes(on wire: SimulatedWire, of side: Int) -> Int {
         let to = wire.sides[1 - side]
-        if case .client = to.end { return to.bytes }
         let isBlocked = network.isBlocked(wire.sides[side].place, to.place)
         return to.packets.reversed().lazy.prefix { [now] in isBlocked || $0.leaves > now }
             .reduce(0) { $0 + $1.packet.count }

@@ -165,6 +165,7 @@ extension World {
         trace.add(.tick, at: now, node: machine.position, wall.rawValue)
         trace.mix(monotonic.rawValue)
         noteSlowReaders(of: machine)
+        measureLinks(of: machine, all: true)
         engine.tick(now: monotonic, wall: wall)
         scheduleIteration(machine)
         machine.nextTick = .max
@@ -181,6 +182,7 @@ extension World {
         guard let engine = machine.engine else { return }
         let wall = wall(machine)
         trace.add(.iteration, at: now, node: machine.position, wall.rawValue)
+        measureLinks(of: machine, all: false)
         engine.endIteration(now: monotonic(machine), wall: wall)
         checker.turned(machine.node, engine: engine)
         let effects = engine.takeEffects()
@@ -188,6 +190,9 @@ extension World {
         engine.reuse(effects)
         if machine.engine === engine, case let records = engine.metrics.appliedRecords {
             machine.work = (records, now + (records - machine.work.records) * machine.recordTime)
+            if machine.work.endsAt - now >= Limits.minimumTimeout.nanoseconds / 1_000 {
+                stalledAt = machine.work.endsAt
+            }
         }
         if !strikes(machine, .iteration) { scheduleTick(machine) }
     }
@@ -267,14 +272,15 @@ extension World {
         if operation.lane == .read { microseconds += machine.readDelay }
         if case .sync = operation.kind { microseconds += machine.syncDelay }
         if case .sync(.segment) = operation.kind { microseconds += machine.logSyncDelay }
-        let at = max(now + microseconds, machine.diskStalledUntil)
-        queue.push(.disk(node: machine.position, life: machine.life, lane: lane), at: at)
+        queue.push(.disk(node: machine.position, life: machine.life, lane: lane), at: now + microseconds)
     }
 
     func diskDone(_ machine: Machine, _ life: Int, _ lane: Int) {
         guard machine.life == life, let operation = machine.lanes[lane].operations.first else { return }
         if now < machine.diskStalledUntil {
-            return queue.push(.disk(node: machine.position, life: life, lane: lane), at: machine.diskStalledUntil)
+            // The end of a phase may end the stall earlier.
+            let at = min(machine.diskStalledUntil, now + 100_000)
+            return queue.push(.disk(node: machine.position, life: life, lane: lane), at: at)
         }
         // The disk continues while the process is stopped, but the process learns of it later.
         if now < machine.resumesAt {

@@ -76,6 +76,9 @@ package final class World {
     var paymentTimes: [ShardID: UInt64] = [:]
     /// The number of the map before the lasting faults. A later map moves replicas.
     var mapAtRest: UInt64 = 0
+    /// When a node last fell silent for so long that a leader may change: because of a long iteration, or of a lost
+    /// packet on a link without a fault.
+    var stalledAt: UInt64 = 0
     var found: Violation?
     /// Called with every reply to a client.
     package var received: ((ObservedReply) -> Void)?

@@ -41,7 +41,7 @@ struct IncomingProgress {
     /// Set while batches arrive, but never the next one: since when, and when the last one came.
     var gap: (since: MonotonicTime, heard: MonotonicTime)?
 
-    /// The source sends every batch that is not confirmed at least each `Limits.creditResendInterval`. If the next one
+    /// The source sends every batch that is not confirmed again and again, beginning with the first. If the next one
     /// is not among them for this time, the source no longer has it.
     private static let timeout = MonotonicTime.Span.seconds(5)
 

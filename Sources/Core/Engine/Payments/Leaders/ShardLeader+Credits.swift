@@ -28,7 +28,8 @@ extension ShardLeader {
         let last = ledger.lastClosed(to: destination).number
         guard last > ledger.confirmed(by: destination).number else { return }
         let target = links.leaders[destination]?.node
-        if target != outgoing[slot].target || now - outgoing[slot].lastSent >= Limits.creditResendInterval {
+        if target != outgoing[slot].target || isOverdue(sentAt: outgoing[slot].lastSent, to: target) {
+            outgoing[slot].lastSent = now
             outgoing[slot].target = target
             outgoing[slot].sent = .zero
             outgoing[slot].way &+= 1
@@ -37,9 +38,16 @@ extension ShardLeader {
         for batch in ledger.unconfirmedBatches(to: destination) where batch.number > outgoing[slot].sent {
             guard router.deliver(.batch(batch), way: outgoing[slot].way) else { return }
             outgoing[slot].sent = batch.number
+            outgoing[slot].lastSent = now
             context.metrics.creditBatchesSent += 1
         }
-        outgoing[slot].lastSent = now
+    }
+
+    /// A confirmation needs a round trip, a commit of the destination, and then one of this shard.
+    private func isOverdue(sentAt: MonotonicTime, to node: NodeID?) -> Bool {
+        let wait = now - sentAt
+        return wait >= Limits.creditResendInterval
+            && wait >= Limits.creditResendInterval + (commitTime + (node.map(links.delay) ?? .zero)) * 2
     }
 
     /// Receives a batch from another shard's leader. The leader accepts only the next batch of the stream. If the batch
@@ -109,6 +117,7 @@ extension ShardLeader {
     ) {
         guard isReady else { return }
         mayOweCredits = true
+        watchLinks()
         if !isQuiet { isQuiet = isAtRest(router.windows) }
         if owesTime() || owesVersion { isQuiet = false }
         // On a full disk, timeouts wait like credits and markers. Many thousands of them may be due.
@@ -144,7 +153,8 @@ extension ShardLeader {
     ) {
         let cursor = ledger.directoryCursor
         if cursor >= newest.version { return directoryPull = nil }
-        if let pull = directoryPull, pull.cursor == cursor, now - pull.sentAt < .milliseconds(500) { return }
+        let timeout = MonotonicTime.Span.milliseconds(500) + links.delay(to: newest.node)
+        if let pull = directoryPull, pull.cursor == cursor, now - pull.sentAt < timeout { return }
         directoryPull = (now, cursor)
         if newest.node == me.node {
             if let update = replicas.directoryUpdate(after: cursor) { receive(update) }

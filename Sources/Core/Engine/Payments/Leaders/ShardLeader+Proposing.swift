@@ -15,6 +15,20 @@ import SuanpanClearingModel
 /// the batch with the credit. The second entry contains the batch, in the log of the destination. The confirmation that
 /// comes back waits for another entry that it can join (`Limits.confirmationInterval`).
 extension ShardLeader {
+    /// If entries wait longer than this before they are even sent, the shard is overloaded.
+    static let longestWait = MonotonicTime.Span.milliseconds(200)
+
+    /// Notes whether full links keep entries from a quorum. More payments would then only make larger entries, which
+    /// hold up the votes of all shards. Runs at every tick.
+    func watchLinks() {
+        waitsForLinks = false
+        guard !proposed.isEmpty, links.peers.contains(where: { $0.isConnected && $0.outflow.hasBacklog }) else {
+            return
+        }
+        let sent = group.raft.sentToQuorum
+        waitsForLinks = proposed.first { $0.index > sent }.map { now - $0.entry.closedAt > Self.longestWait } ?? false
+    }
+
     /// Whether another entry may be proposed now. Also false while the leader transfers its leadership, or while its
     /// clock is unverified. Entries then wait.
     private func pipelineHasRoom() -> Bool {

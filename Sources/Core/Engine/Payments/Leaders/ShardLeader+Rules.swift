@@ -12,16 +12,23 @@ extension ShardLeader {
         if let (since, named) = replica.rules.learning {
             let version = named ?? (hasHeardDirectory(since: since) ? newest : nil)
             replica.rules.learning = version.map { ledger.directoryVersion >= $0 } == true ? nil : (since, version)
-            let givesUp =
-                now - since >= RulesWatch.patience && ledger.directoryCursor >= newest
-                && ledger.directoryVersion.epoch >= context.map.epoch
-            guard replica.rules.learning == nil || givesUp || now < replica.rules.paysUntil else { return }
+            var givesUp: Bool {
+                now - since >= patience && ledger.directoryCursor >= newest
+                    && ledger.directoryVersion.epoch >= context.map.epoch
+            }
+            guard replica.rules.learning == nil || now < replica.rules.paysUntil || givesUp else { return }
         }
         replica.rules.paysUntil = now + RulesWatch.absence
     }
 
+    /// A slow directory gets the time for its election and its reply. Its disks are probably as slow as this shard's.
+    private var patience: MonotonicTime.Span {
+        let delay = context.map.wanted(.directory).map(links.expectedDelay).max() ?? .zero
+        return RulesWatch.patience + (delay + commitTime) * 4
+    }
+
     var rulesBlocker: Blocker? {
-        guard let since = replica.rules.learning?.since, now - since >= RulesWatch.patience else { return nil }
+        guard let since = replica.rules.learning?.since, now - since >= patience else { return nil }
         let advice = "start the nodes of the directory"
         guard now >= replica.rules.paysUntil else {
             let why = "the directory has not responded, so payments may miss its last suspensions and blocks"

@@ -60,6 +60,10 @@ final class ShardLeader: NodePart {
     var isEndingOverdue = false
     var overdueCheckedAt = MonotonicTime(0)
     var responseDelay = ResponseDelay()
+    /// How long this leader's last applied entry took; at first, the empty entry of its term.
+    private(set) var commitTime: MonotonicTime.Span
+    /// Whether entries wait for full links, so that new payments are refused.
+    var waitsForLinks = false
 
     init(
         of replica: ClearingShard, _ context: NodeContext, _ links: Links, _ replicas: Replicas,
@@ -73,6 +77,7 @@ final class ShardLeader: NodePart {
         group = replica.group
         ledger = replica.ledger
         sequence = ledger.sequence
+        commitTime = context.now - (replica.group.leaderSince ?? context.now)
         timeouts = TimeoutClock(ledger.lastLedgerTime, appliedAt: replica.appliedAt ?? context.now)
         outgoing = Array(repeating: OutgoingProgress(), count: ledger.shardCount + 1)
         incoming = Array(repeating: IncomingProgress(), count: ledger.shardCount + 1)
@@ -129,7 +134,8 @@ final class ShardLeader: NodePart {
         }
         proposed.removeFirst()
         queuedRecords -= sealed.records
-        context.metrics.commitTime.add(now - sealed.closedAt)
+        commitTime = now - sealed.closedAt
+        context.metrics.commitTime.add(commitTime)
         return sealed.requests
     }
 

@@ -30,6 +30,8 @@ struct HistorySummary: WireStruct, Equatable {
     var applied = StateHash.blank
     /// Up to this entry, a quorum is known to have the chain and the running hash of this replica.
     var confirmed = LogIndex.zero
+    /// See `PeerPace.mayVote`.
+    var mayVote = true
 
     var shard: ShardID { applied.shard }
 
@@ -40,6 +42,7 @@ struct HistorySummary: WireStruct, Equatable {
         try coder.field(&last)
         try coder.field(&applied)
         try coder.field(&confirmed)
+        try coder.field(&mayVote, "flag that a replica may vote")
     }
 }
 

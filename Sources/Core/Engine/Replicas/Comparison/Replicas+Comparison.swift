@@ -30,7 +30,8 @@ extension Replicas {
         }
         return group.comparison.committed.map {
             HistorySummary(
-                committed: $0, last: last, applied: group.comparison.applied, confirmed: confirmed(in: group))
+                committed: $0, last: last, applied: group.comparison.applied, confirmed: confirmed(in: group),
+                mayVote: group.raft.mayVote)
         }
     }
 

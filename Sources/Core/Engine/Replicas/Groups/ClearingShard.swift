@@ -89,7 +89,7 @@ final class ClearingShard {
 struct RulesWatch {
     /// A shard that has had no paying leader for this long was *away*. An ordinary failover is much shorter.
     static let absence = MonotonicTime.Span.seconds(1)
-    /// How long a shard that was away waits for a directory that does not respond.
+    /// How long a shard that was away waits for a directory that does not respond, if links and disks are quick.
     static let patience = MonotonicTime.Span.milliseconds(1_800)
 
     /// A paying leader moves this on in every tick, and its followers with each of its node heartbeats.

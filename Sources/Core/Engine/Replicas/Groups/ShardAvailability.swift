@@ -13,6 +13,8 @@ struct ShardAvailability {
 
     /// The last heartbeat of a leader that could decide, or the start of this replica.
     private var last: (term: Term?, at: MonotonicTime)?
+    /// `longestGap`, and more if the link to the leader is slow: a full link passes fewer heartbeats.
+    private var allowedGap = longestGap
     private var availableNanoseconds: UInt64 = 0
     private var unavailableNanoseconds: UInt64 = 0
     private(set) var delayedAt: MonotonicTime?
@@ -25,7 +27,7 @@ struct ShardAvailability {
 
     func unavailableSeconds(now: MonotonicTime) -> Double {
         let open = silence(now: now)
-        return Double(unavailableNanoseconds + (open > Self.longestGap ? open.nanoseconds : 0)) / 1e9
+        return Double(unavailableNanoseconds + (open > allowedGap ? open.nanoseconds : 0)) / 1e9
     }
 
     /// For how long no leader has said that it can decide.
@@ -35,11 +37,13 @@ struct ShardAvailability {
     mutating func start(now: MonotonicTime) { last = last ?? (nil, now) }
 
     /// The leader of this term has said that it can decide payments.
-    mutating func heardLeader(of term: Term, now: MonotonicTime) {
-        defer { last = (term, now) }
+    ///
+    /// - Parameter delay: of the link to the leader.
+    mutating func heardLeader(of term: Term, delay: MonotonicTime.Span, now: MonotonicTime) {
+        defer { (last, allowedGap) = ((term, now), Self.longestGap + delay) }
         guard let last else { return }
         let gap = now - last.at
-        if gap > Self.longestGap || term != last.term ?? term {
+        if gap > allowedGap || term != last.term ?? term {
             unavailableNanoseconds += gap.nanoseconds
             noteDelay(now: now)
         } else {

@@ -1,0 +1,120 @@
+import SuanpanClearingModel
+
+// Raft's times follow the quorum (docs/internals/decisions/0066-times-follow-the-quorum.md). The times in `Limits` are
+// for quick links and disks. The caller measures how slow they are at present, and a replica waits that much longer.
+// Nothing here depends on earlier failures, so the usual times apply again as soon as a quick quorum is there.
+
+/// How slow the link to another replica is, and its disk.
+package struct PeerPace: Hashable, Sendable {
+    package var node: NodeID
+    /// Includes the queues in both directions. Silence does not make it longer.
+    package var roundTrip: MonotonicTime.Span
+    /// How long the node's oldest write has waited for its sync so far.
+    package var syncAge: MonotonicTime.Span
+    /// The longest wait of the writes that have lately become durable.
+    package var longestSync: MonotonicTime.Span
+    /// False while the replica is recovering or halted.
+    package var mayVote: Bool
+
+    package init(
+        node: NodeID, roundTrip: MonotonicTime.Span = .zero, syncAge: MonotonicTime.Span = .zero,
+        longestSync: MonotonicTime.Span = .zero, mayVote: Bool = true
+    ) {
+        self.node = node
+        self.roundTrip = roundTrip
+        self.syncAge = syncAge
+        self.longestSync = longestSync
+        self.mayVote = mayVote
+    }
+
+    /// The wait that a write must expect there.
+    var syncTime: MonotonicTime.Span { max(syncAge, longestSync) }
+}
+
+extension RaftReplica {
+    /// The usual election timeouts leave a quorum this long for each step of an election.
+    private static let quickPace = Limits.heartbeatInterval * 2
+    /// A quorum is better than a leader's disk if it is this many times as fast. The wait for one and the same disk
+    /// varies twofold, because a write may first have to wait for the sync before it.
+    private static let betterFactor: UInt64 = 4
+
+    /// A replica that the caller has not measured counts as quick.
+    func pace(of replica: ReplicaID) -> PeerPace {
+        paces.first { $0.node == replica.node } ?? PeerPace(node: replica.node)
+    }
+
+    /// How much longer than usual this replica waits for a message of another one. A full link passes about one
+    /// heartbeat in each round trip, so two round trips leave a margin.
+    func delay(of replica: ReplicaID) -> MonotonicTime.Span { pace(of: replica).roundTrip * 2 }
+
+    /// Whether a follower has replied within the shortest election timeout.
+    func isResponsive(_ follower: FollowerProgress) -> Bool {
+        now - follower.lastHeard < Limits.electionTimeoutMinimum + delay(of: follower.replica)
+    }
+
+    /// How much longer than usual this replica waits for the next step of an election: twice what its fastest quorum
+    /// needs for a round trip and a sync. A write that waits makes this grow faster than time passes. So no election is
+    /// given up while the only quorum still writes a vote.
+    var electionDelay: MonotonicTime.Span {
+        guard let others = fastestQuorum(by: { $0.roundTrip + $0.syncAge }) else { return .zero }
+        let pace = max(others, syncAge)
+        return pace < Self.quickPace ? .zero : pace * 2
+    }
+
+    /// Whether the election in which this replica takes part may still succeed, although its deadline has passed.
+    mutating func awaitsSlowElection() -> Bool {
+        if now < electionDeadline + electionDelay {
+            // A sync may end at any moment. The vote that has waited for it must then still arrive, and have its effect.
+            slowElectionEnds = now + Limits.electionTimeoutMinimum + (fastestQuorum(by: \.roundTrip) ?? .zero) * 2
+        }
+        return now < slowElectionEnds
+    }
+
+    /// The least time that is enough for the other voters of some quorum; `nil` if too few are connected and may vote.
+    private func fastestQuorum(by time: (PeerPace) -> MonotonicTime.Span) -> MonotonicTime.Span? {
+        // `Quorum.reached` finds the highest value, so the times count down from the largest number.
+        let fastest = Quorum.reached(by: memberships.current) { voter -> UInt64 in
+            if voter == me { return .max }
+            guard let pace = paces.first(where: { $0.node == voter.node }), pace.mayVote else { return 0 }
+            return .max - time(pace).nanoseconds
+        }
+        return fastest.flatMap { $0 > 0 ? MonotonicTime.Span(nanoseconds: .max - $0) : nil }
+    }
+
+    var hasSlowDisk: Bool { syncAge > Limits.leaderSyncWarning }
+
+    /// Whether the followers of this leader are a quorum without it, and far faster than its disk.
+    var hasBetterQuorum: Bool {
+        let better = followers.count { follower in
+            let pace = pace(of: follower.replica)
+            return memberships.current.isVoter(follower.replica) && !follower.isRecovering && isResponsive(follower)
+                && (pace.roundTrip + pace.syncTime) * Self.betterFactor < syncAge
+        }
+        return better >= memberships.current.quorum
+    }
+
+    // MARK: - Full links
+
+    /// Sets how many bytes of entries one call may send to the follower on a node. With any room at all, one entry of
+    /// any size passes. Votes and heartbeats are not held back.
+    package mutating func setRoom(_ bytes: Int, for node: NodeID) {
+        for position in followers.indices where followers[position].replica.node == node {
+            followers[position].room = bytes
+        }
+    }
+
+    /// Sends the follower on a node the entries that have waited for room.
+    package mutating func sendEntries(to node: NodeID, room: Int, _ effects: inout [RaftEffect]) {
+        for position in followers.indices where followers[position].replica.node == node {
+            followers[position].room = room
+            if followers[position].isHeldBack { sendAppends(position, &effects) }
+        }
+    }
+
+    /// The last entry that this leader has sent to enough voters for a commit.
+    package var sentToQuorum: LogIndex {
+        Quorum.reached(by: memberships.current) { voter in
+            voter == me ? log.lastIndex : follower(voter).map { followers[$0].next.previous } ?? .zero
+        } ?? .zero
+    }
+}

@@ -1,0 +1,38 @@
+import SuanpanClearingModel
+import SuanpanClientCore
+import Testing
+
+@Suite("A leader whose quorum is slow")
+struct SlowQuorumTests {
+    private var world = World()
+    private let leader: Int
+
+    init() {
+        world.step(10)
+        leader = world.leader(of: 1)
+        world.cluster.nodes[leader].holdsDecisions = true
+    }
+
+    private mutating func pay(_ number: UInt64, taking milliseconds: Int) {
+        world.submit(number, within: .seconds(10))
+        world.step(milliseconds)
+        world.cluster.release(leader)
+        world.step(5)
+    }
+
+    @Test("keeps its connection, as long as it shows that it lives")
+    mutating func connection() {
+        let dials = world.cluster.nodes[leader].dials
+        pay(1, taking: 5_000)
+        #expect(world.isAccepted(1) && world.cluster.nodes[leader].dials == dials)
+    }
+
+    @Test("is not suspected again while it decides at the same pace")
+    mutating func suspicion() {
+        pay(1, taking: 700)
+        pay(2, taking: 700)
+        let submits = world.cluster.submits
+        pay(3, taking: 700)
+        #expect(world.isAccepted(3) && world.cluster.submits == submits + 1)
+    }
+}

@@ -1,0 +1,116 @@
+import SuanpanClearingModel
+import SuanpanEngine
+import SuanpanEngineTestKit
+import SuanpanTestKit
+import SuanpanWire
+import Testing
+
+@Suite("Links that are full or long")
+struct FullLinkTests {
+    private let shard = ShardID(1)
+    private let scenario: Scenario
+    private let cluster: EngineCluster
+    private let leader: NodeID
+    private let followers: [NodeID]
+    private var sent: UInt64 = 0
+    /// The most bytes that have waited on any link during `pay`.
+    private var mostUnsent = 0
+
+    init() throws {
+        scenario = try Scenario(shards: 1)
+        cluster = scenario.cluster
+        cluster.run(milliseconds: 500)
+        let leader = try #require(cluster.leader(of: shard))
+        (self.leader, followers) = (leader, cluster.machines.map(\.node).filter { $0 != leader })
+    }
+
+    private func slowAll(_ pace: Pace) { for machine in cluster.machines { cluster.slow(machine.node, pace) } }
+
+    /// Offers the leader 1,000 payments a second, which is 128 KB on each of its links. Returns the requests.
+    @discardableResult
+    private mutating func pay(seconds: Int) -> [UInt64] {
+        (0..<seconds * 20).map { _ in
+            if let node = cluster.leader(of: shard), scenario.client.connection?.node != node {
+                cluster.connect(scenario.client, to: node)
+            }
+            let request = scenario.submit((1...50).map { scenario.payment(sent + $0, from: 0, to: 1, amount: 1) })
+            sent += 50
+            cluster.run(milliseconds: 50)
+            mostUnsent = max(mostUnsent, cluster.paces.keys.map(cluster.unsentBytes).max() ?? 0)
+            return request
+        }
+    }
+
+    @Test("a follower that cannot keep up gets no long queue, and catches up later")
+    mutating func oneLink() {
+        cluster.slow(leader, to: [followers[0]], Pace(bytesPerSecond: 50_000))
+        let requests = pay(seconds: 15)
+        #expect(mostUnsent < 50_000 && requests.allSatisfy { scenario.client.decisions[$0] != nil })
+        cluster.paces = [:]
+        cluster.run(milliseconds: 500)
+        let agree = cluster.hashesAgree
+        #expect(agree)
+    }
+
+    @Test("what no quorum's links can carry is refused, and a dead leader is replaced")
+    mutating func allLinks() {
+        slowAll(Pace(bytesPerSecond: 80_000))
+        pay(seconds: 5)
+        let requests = pay(seconds: 5)
+        let refused = requests.count { scenario.client.refusals[$0]?.code == .overloaded }
+        let decided = requests.count { scenario.client.decisions[$0] != nil }
+        #expect(refused >= 25 && decided >= 35 && mostUnsent < 80_000, "\(refused), \(decided), \(mostUnsent)")
+        cluster.kill(cluster.leader(of: shard) ?? leader)
+        cluster.expect(cluster.leader(of: shard) != nil, within: 2_000)
+    }
+
+    @Test("one entry that takes seconds passes, and costs no election")
+    func largeEntry() {
+        cluster.kill(followers[0])
+        slowAll(Pace(bytesPerSecond: 50_000))
+        cluster.connect(scenario.client, to: leader)
+        let request = scenario.submit((1...2_000).map { scenario.payment($0, from: 0, to: 1, amount: 1) })
+        cluster.expect(scenario.client.decisions[request] != nil, within: 7_000)
+        let hasLost = cluster.machine(leader).has(.leadershipLost)
+        #expect(!hasLost)
+    }
+
+    @Test("heartbeats do not fill a link that is too narrow for all of them")
+    func heartbeats() throws {
+        slowAll(Pace(bytesPerSecond: 5_000))
+        cluster.run(milliseconds: 30_000)
+        let unsent = cluster.paces.keys.map(cluster.unsentBytes).max() ?? 0
+        #expect(unsent < 10_000)
+        cluster.connect(scenario.client, to: try #require(cluster.leader(of: shard)))
+        let request = scenario.submit(scenario.payment(1, from: 0, to: 1))
+        cluster.expect(scenario.client.decisions[request] != nil, within: 5_000)
+    }
+
+    @Test("nodes connect over links that take two seconds, and their shard counts as able to decide")
+    mutating func longLinks() {
+        slowAll(Pace(milliseconds: 2_000))
+        cluster.run(milliseconds: 30_000)
+        pay(seconds: 6)
+        var isStalled = false
+        for _ in 0..<5 {
+            pay(seconds: 1)
+            if cluster.leader(of: shard).flatMap({ cluster.machine($0).engine?.isStalled(shard) }) != false {
+                isStalled = true
+            }
+        }
+        #expect(!isStalled && !scenario.client.decisions.isEmpty)
+    }
+
+    @Test("credits are not repeated while their confirmation is on its way")
+    func credits() throws {
+        let scenario = try Scenario()
+        let cluster = scenario.cluster
+        for machine in cluster.machines { cluster.slow(machine.node, Pace(milliseconds: 400)) }
+        cluster.run(milliseconds: 30_000)
+        let (source, destination, creditor) = try scenario.crossing()
+        #expect(scenario.decide(scenario.payment(1, from: 0, to: creditor))?.outcome == .accepted)
+        cluster.expect(cluster.confirmedBatches(from: source, to: destination) == 1, within: 5_000)
+        let batches = cluster.running.reduce(0) { $0 + ($1.engine?.metrics.creditBatchesSent ?? 0) }
+        #expect(batches == 1)
+    }
+}

@@ -1,0 +1,214 @@
+import SuanpanClearingModel
+import SuanpanRaft
+import Testing
+
+/// A group whose messages and syncs take time. It tells the replicas how slow their peers are, as the engine does.
+private final class SlowGroup {
+    typealias Span = MonotonicTime.Span
+
+    let group: ReplicaGroup
+    /// The time of a message, by sender, and of a sync, by node.
+    var delays: [UInt32: Span] = [:]
+    var syncTimes: [UInt32: Span] = [:]
+    private(set) var elapsed = Span.zero
+    private var underWay: [(due: Span, message: RaftMessage)] = []
+    private var writtenAt: [ReplicaID: Span] = [:]
+
+    init(_ group: ReplicaGroup) {
+        self.group = group
+        group.watch = { [unowned self] replica, effect in
+            switch effect {
+            case .persistEntries, .persistHardState: writtenAt[replica] = writtenAt[replica] ?? elapsed
+            default: break
+            }
+        }
+    }
+
+    private func delay(_ replica: ReplicaID) -> Span { delays[replica.node.rawValue] ?? .zero }
+
+    private func syncAge(_ replica: ReplicaID) -> Span {
+        Span(nanoseconds: elapsed.nanoseconds - (writtenAt[replica] ?? elapsed).nanoseconds)
+    }
+
+    /// Returns whether the condition came true within the time.
+    @discardableResult
+    func run(_ span: Span, until condition: () -> Bool = { false }) -> Bool {
+        let end = elapsed + span
+        while elapsed < end, !condition() { step() }
+        return condition()
+    }
+
+    private func step() {
+        elapsed = elapsed + .milliseconds(10)
+        let running = group.nodes.map(\.id).filter(group.isUp)
+        for me in running {
+            let paces = running.filter { $0 != me }.map {
+                PeerPace(
+                    node: $0.node, roundTrip: delay(me) + delay($0), syncAge: syncAge($0),
+                    longestSync: syncTimes[$0.node.rawValue] ?? .zero, mayVote: group[$0.node.rawValue].mayVote)
+            }
+            let age = syncAge(me)
+            group.act(me) {
+                $0.paces = paces
+                $0.logSyncAge(age, now: $1, &$2)
+            }
+        }
+        group.tickAll()
+        underWay += exchange(&group.network, with: []).map { (elapsed + delay($0.from), $0) }
+        let arrived = underWay.filter { $0.due <= elapsed }
+        underWay.removeAll { $0.due <= elapsed }
+        for (_, message) in arrived { group.deliver(message) }
+        for me in running where syncAge(me) >= syncTimes[me.node.rawValue] ?? .zero {
+            writtenAt[me] = nil
+            group.sync(me)
+        }
+    }
+
+    var hasReadyLeader: Bool { group.leader.map { group[$0.node.rawValue].hasCommittedInTerm } ?? false }
+}
+
+@Suite("Raft: slow quorums")
+struct RaftPaceTests {
+    private static let paces: [(delay: UInt64, sync: UInt64)] = [(0, 400), (0, 2_000), (400, 0), (2_000, 2_000)]
+
+    @Test("a slow majority elects a leader, and keeps it", arguments: paces, [3, 5] as [UInt32])
+    func election(pace: (delay: UInt64, sync: UInt64), voters: UInt32) {
+        for seed in UInt64(1)...10 {
+            let slow = SlowGroup(RaftOperationTests.busy(voters, seed: seed))
+            for node in 1...voters {
+                slow.delays[node] = .milliseconds(pace.delay)
+                // In half of the groups, one voter has a quick disk.
+                if node < voters || seed % 2 == 0 { slow.syncTimes[node] = .milliseconds(pace.sync) }
+            }
+            for node in 1...voters / 2 { slow.group.crash(replica(node)) }
+            let limit = MonotonicTime.Span.milliseconds(1_500 + 6 * (2 * pace.delay + pace.sync))
+            let isElected = slow.run(limit) { slow.hasReadyLeader }
+            #expect(isElected, "seed \(seed)")
+            let term = slow.group[voters].term
+            slow.run(.seconds(10))
+            #expect(slow.hasReadyLeader && slow.group[voters].term == term, "seed \(seed)")
+        }
+    }
+
+    @Test("a replica with a slow disk campaigns, if it has the newest log")
+    func newestLogIsSlow() {
+        let slow = SlowGroup(RaftOperationTests.busy())
+        slow.syncTimes[2] = .seconds(5)
+        slow.group.propose(1, "only node 2 gets this")
+        slow.group.network.removeAll { $0.to == replica(3) }
+        slow.group.crash(replica(1))
+        let campaigns = slow.run(.seconds(2)) { slow.group[2].role == .candidate }
+        #expect(campaigns)
+    }
+
+    @Test("a replica that asks for pre-votes again and again, and never wins, holds up no slow election")
+    func hopelessCandidate() {
+        let slow = SlowGroup(RaftOperationTests.busy())
+        slow.delays = [2: .seconds(1), 3: .seconds(1)]
+        let candidacy = RaftMessage.Candidacy(lastIndex: slow.group[1].lastIndex, lastTerm: Term(1), transfer: false)
+        slow.group.crash(replica(1))
+        for _ in 0..<60 where !slow.hasReadyLeader {
+            for node in [2, 3] as [UInt32] {
+                slow.group.deliver(
+                    RaftMessage(
+                        group: slow.group[node].group, from: replica(1), to: replica(node), term: Term(2),
+                        body: .preVote(candidacy)))
+            }
+            slow.run(.milliseconds(400))
+        }
+        #expect(slow.hasReadyLeader)
+    }
+
+    @Test("a shard does not return to a preferred leader with a slow disk or a wrong clock", arguments: 0...2)
+    func preferredLeader(fault: Int) {
+        let slow = SlowGroup(RaftOperationTests.busy(preferred: NodeID(2)))
+        if fault == 1 { slow.syncTimes[2] = .seconds(1) }
+        if fault == 2 { slow.group.setClock(2, offsetMicros: 5_000_000) }
+        slow.run(.seconds(11))
+        #expect((slow.group[1].wantsPreferredTransfer == nil) == (fault > 0))
+    }
+
+    @Test("a recovering voter is no quick quorum")
+    func recoveringVoter() {
+        let slow = SlowGroup(RaftOperationTests.busy())
+        slow.syncTimes[2] = .seconds(1)
+        for node in [1, 3] as [UInt32] { slow.group.crash(replica(node)) }
+        slow.group.restart(replica(1))
+        slow.group.restart(replica(3), fence: .noVote)
+        let isElected = slow.run(.seconds(6)) { slow.hasReadyLeader }
+        #expect(isElected)
+    }
+
+    @Test("a quorum that returns after a long time elects a leader as soon as ever", arguments: UInt64(1)...10)
+    func quorumReturns(seed: UInt64) {
+        let slow = SlowGroup(RaftOperationTests.busy(seed: seed))
+        slow.syncTimes[2] = .seconds(3_600)
+        slow.group.crash(replica(1))
+        slow.run(.seconds(60))
+        slow.group.restart(replica(1))
+        let isElected = slow.run(.seconds(1)) { slow.hasReadyLeader }
+        #expect(isElected)
+    }
+
+    @Test("a leader with a slow disk gives way only to a better quorum", arguments: [0, 1, 2])
+    func betterQuorum(slowFollowers: Int) {
+        let slow = SlowGroup(RaftOperationTests.busy())
+        for node in 1...UInt32(1 + slowFollowers) { slow.syncTimes[node] = .seconds(2) }
+        slow.group.propose(1, "x")
+        slow.run(.seconds(5))
+        #expect(slow.hasReadyLeader && (slow.group.leader == replica(1)) == (slowFollowers > 0))
+    }
+
+    @Test("a leader that hears no quorum steps down, also on long links")
+    func quorumCheck() {
+        let slow = SlowGroup(RaftOperationTests.busy())
+        slow.delays = [1: .seconds(1), 2: .seconds(1), 3: .seconds(1)]
+        slow.run(.seconds(10))
+        #expect(slow.group.leader == replica(1))
+        for node in [2, 3] as [UInt32] { slow.group.crash(replica(node)) }
+        slow.run(.seconds(2))
+        #expect(slow.group.leader == nil)
+    }
+
+    @Test("a transfer finishes in a slow group")
+    func transfer() {
+        let slow = SlowGroup(RaftOperationTests.busy())
+        slow.delays = [1: .milliseconds(300), 2: .milliseconds(300), 3: .milliseconds(300)]
+        slow.syncTimes = [1: .seconds(1), 2: .seconds(1), 3: .seconds(1)]
+        slow.run(.seconds(3))
+        slow.group.propose(1, "x")
+        #expect(slow.group.transfer(1, to: 2) == .started(replica(2)))
+        let hasMoved = slow.run(.seconds(10)) { slow.group.leader == replica(2) && slow.hasReadyLeader }
+        #expect(hasMoved)
+    }
+
+    @Test(
+        "a queue in one direction is no skew, but a larger skew still shows", arguments: [[1], [2, 3]] as [[UInt32]])
+    func clockBehindQueue(senders: [UInt32]) {
+        let slow = SlowGroup(RaftOperationTests.busy())
+        for node in senders { slow.delays[node] = .seconds(2) }
+        let isMisled = slow.run(.seconds(10)) { slow.group[1].isClockSkewed }
+        #expect(!isMisled && slow.group.leader == replica(1))
+        slow.group.setClock(1, offsetMicros: 5_000_000)
+        let isNoticed = slow.run(.seconds(5)) { slow.group[1].isClockSkewed }
+        #expect(isNoticed)
+    }
+
+    @Test("entries wait for room, but heartbeats do not, and one entry of any size passes")
+    func room() {
+        let group = RaftOperationTests.busy()
+        func sentToThird() -> [Int] {
+            exchange(&group.network, with: []).filter { $0.to == replica(3) }.map {
+                if case .append(let append) = $0.body { append.entries.count } else { 0 }
+            }
+        }
+        group.act(replica(1)) { raft, _, _ in raft.setRoom(0, for: NodeID(3)) }
+        for _ in 0..<5 { group.propose(1, "0123456789") }
+        group.tick(replica(1), after: .milliseconds(50))
+        #expect(sentToThird() == [0] && group[1].sentToQuorum == group[1].lastIndex)
+        group.act(replica(1)) { $0.sendEntries(to: NodeID(3), room: 1, &$2) }
+        #expect(sentToThird() == [1])
+        group.act(replica(1)) { $0.sendEntries(to: NodeID(3), room: 20, &$2) }
+        #expect(sentToThird() == [2])
+    }
+}
