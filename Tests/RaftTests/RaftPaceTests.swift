@@ -150,6 +150,18 @@ struct RaftPaceTests {
         #expect(isElected)
     }
 
+    @Test("a quick voter that returns ends a slow election", arguments: [5, 10, 15] as [UInt64])
+    func quickVoterReturns(seconds: UInt64) {
+        let slow = SlowGroup(RaftOperationTests.busy())
+        slow.group.crash(replica(1))
+        slow.delays[2] = .seconds(6)
+        slow.syncTimes[2] = .seconds(6)
+        slow.run(.seconds(seconds))
+        slow.group.restart(replica(1))
+        let isElected = slow.run(.seconds(2)) { slow.hasReadyLeader }
+        #expect(isElected)
+    }
+
     @Test("a leader with a slow disk gives way only to a better quorum", arguments: [0, 1, 2])
     func betterQuorum(slowFollowers: Int) {
         let slow = SlowGroup(RaftOperationTests.busy())
@@ -192,6 +204,28 @@ struct RaftPaceTests {
         slow.group.setClock(1, offsetMicros: 5_000_000)
         let isNoticed = slow.run(.seconds(5)) { slow.group[1].isClockSkewed }
         #expect(isNoticed)
+    }
+
+    @Test("a queue does not hide that the leader's own clock has jumped")
+    func jumpBehindQueue() {
+        let slow = SlowGroup(RaftOperationTests.busy())
+        slow.delays[1] = .seconds(1)
+        slow.run(.seconds(5))
+        slow.group.setClock(1, offsetMicros: 1_200_000)
+        let isNoticed = slow.run(.seconds(2)) { slow.group[1].isClockSkewed }
+        #expect(isNoticed)
+    }
+
+    @Test("a transfer to a slow target ends when the target dies")
+    func transferToTheDead() {
+        let slow = SlowGroup(RaftOperationTests.busy())
+        slow.syncTimes[2] = .seconds(3)
+        slow.group.propose(1, "x")
+        slow.run(.milliseconds(100))
+        #expect(slow.group.transfer(1, to: 2) == .started(replica(2)))
+        slow.group.crash(replica(2))
+        slow.run(.milliseconds(400))
+        #expect(slow.group.propose(1, "y") != .transferring)
     }
 
     @Test("entries wait for room, but heartbeats do not, and one entry of any size passes")

@@ -116,6 +116,7 @@ nav:
       - repository/CONTRIBUTING.md
       - internals/architecture.md
       - internals/simulation.md
+      - internals/simulation-liveness.md
       - internals/simulation-findings.md
       - internals/decisions/README.md
       - repository/CHANGELOG.md

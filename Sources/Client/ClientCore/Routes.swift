@@ -63,8 +63,9 @@ struct NodeSigns {
     var missedAt = MonotonicTime(0)
     /// The shortest time in which the node has replied to a hello. Before the first reply, the client expects a second.
     var distance = MonotonicTime.Span.seconds(1)
-    /// How long the node's last decision took. A slow quorum decides in bursts, and the node is silent between them.
-    var decisionTime = MonotonicTime.Span.zero
+    /// How long the node's last decision took, and when it came. A slow quorum decides in bursts, and the node is
+    /// silent between them.
+    var decision = (time: MonotonicTime.Span.zero, at: MonotonicTime(0))
     /// The node is silent on every connection although replies or a handshake are due. It may be paused or partitioned.
     var isSuspect = false
     /// The node has refused the last handshake, because it has another topology.

@@ -58,6 +58,8 @@ struct FollowerProgress: Sendable {
     private var clockProbes = Deque<(sequence: UInt64, at: MonotonicTime)>()
     /// By how much the follower's wall clock was ahead of the leader's.
     var clock: (aheadMicros: Int64, at: MonotonicTime)?
+    /// What the leader expects of the next sample: the last one, less the jumps of its own clock since then.
+    var expectedAheadMicros: Int64 = 0
     /// The follower may have forgotten votes and acknowledgements. The leader leaves it out of every quorum until it
     /// has recovered.
     var isRecovering = false
@@ -71,8 +73,7 @@ struct FollowerProgress: Sendable {
     /// Sequence of the first heartbeat that notified the follower that its removal is committed.
     var departSequence: UInt64?
 
-    /// On a round trip of more than a second, a reply is matched with an earlier heartbeat than its own. The sample is
-    /// then less certain, but not wrong.
+    /// Enough for a second, or for two round trips.
     private static let maximumClockProbes = 20
 
     init(replica: ReplicaID, next: LogIndex, now: MonotonicTime) {
@@ -85,9 +86,10 @@ struct FollowerProgress: Sendable {
     var hasRoom: Bool { inflightEntries < Limits.maximumInflightEntries && inflightBytes < Limits.maximumInflightBytes }
 
     /// Remembers when this heartbeat left. Read rounds send many heartbeats; only some of them are remembered.
-    mutating func noteClockProbe(_ sequence: UInt64, at now: MonotonicTime) {
+    mutating func noteClockProbe(_ sequence: UInt64, at now: MonotonicTime, roundTrip: MonotonicTime.Span) {
         if let last = clockProbes.last, (now - last.at) * 2 < Limits.heartbeatInterval { return }
-        if clockProbes.count == Self.maximumClockProbes { clockProbes.removeLast() }
+        if let last = clockProbes.last, (now - last.at) * UInt64(Self.maximumClockProbes / 2) < roundTrip { return }
+        if clockProbes.count == Self.maximumClockProbes { clockProbes.removeFirst() }
         clockProbes.append((sequence, now))
     }
 
@@ -102,7 +104,10 @@ struct FollowerProgress: Sendable {
     }
 
     /// Also forgets the open probes, so that their replies are ignored.
-    mutating func forgetClock() {
+    ///
+    /// - Parameter jump: by how many microseconds the leader's clock has just jumped ahead.
+    mutating func forgetClock(jump: Int64) {
+        expectedAheadMicros -= jump
         clock = nil
         clockProbes.removeAll()
     }

@@ -103,11 +103,12 @@ extension RaftReplica {
     /// If the wall clock jumped, or drifted too far from the monotonic clock, the leader probes all clocks again.
     mutating func watchOwnClock() {
         guard role == .leader else { return }
-        let jumped = Self.drift(from: clockSeen, to: (now, wall)).magnitude > Limits.clockTolerance
+        let jump = Self.drift(from: clockSeen, to: (now, wall))
+        let jumped = jump.magnitude > Limits.clockTolerance
         clockSeen = (now, wall)
         if case .agreed = clock, !clock.stands(now: now, wall: wall) { clock = .unknown } else if !jumped { return }
         clock = .unknown
-        for position in followers.indices { followers[position].forgetClock() }
+        for position in followers.indices { followers[position].forgetClock(jump: jump) }
         heartbeatDue = now
     }
 
@@ -146,8 +147,10 @@ extension RaftReplica {
         let sentAt = followers[position].takeClockProbe(report.sequence)
         guard let sentAt, wall > .zero, theirs > .zero else { return }
         let least = Self.micros(theirs) - Self.micros(wall)
-        let believed = followers[position].clock?.aheadMicros ?? 0
-        followers[position].clock = (min(max(believed, least), least + Self.micros(now - sentAt)), now)
+        let believed = followers[position].expectedAheadMicros
+        let ahead = min(max(believed, least), least + Self.micros(now - sentAt))
+        followers[position].clock = (ahead, now)
+        followers[position].expectedAheadMicros = ahead
         if case .unknown = clock { checkClock() }
     }
 

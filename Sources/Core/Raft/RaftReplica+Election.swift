@@ -80,7 +80,7 @@ extension RaftReplica {
         leaderHeardAt = now
         hasRefusedOlderLog = false
         isElecting = false
-        slowElectionEnds = now
+        awaitedSyncAt = nil
         quickRounds = 0
         resetElectionDeadline()
         return true

@@ -63,11 +63,16 @@ extension RaftReplica {
 
     /// Whether the election in which this replica takes part may still succeed, although its deadline has passed.
     mutating func awaitsSlowElection() -> Bool {
-        if now < electionDeadline + electionDelay {
-            // A sync may end at any moment. The vote that has waited for it must then still arrive, and have its effect.
-            slowElectionEnds = now + Limits.electionTimeoutMinimum + (fastestQuorum(by: \.roundTrip) ?? .zero) * 2
+        let delay = electionDelay
+        let roundTrip = fastestQuorum(by: \.roundTrip) ?? .zero
+        // A pre-vote waits for no disk.
+        if role == .preCandidate { return delay > .zero && now < electionDeadline + roundTrip }
+        if now < electionDeadline + delay {
+            if delay >= (roundTrip + Self.quickPace) * 2 { awaitedSyncAt = now }
+            return true
         }
-        return now < slowElectionEnds
+        // A sync may end at any moment. The vote that has waited for it must then still arrive, and take effect.
+        return awaitedSyncAt.map { now < $0 + Limits.electionTimeoutMinimum + roundTrip } ?? false
     }
 
     /// The least time that is enough for the other voters of some quorum; `nil` if too few are connected and may vote.

@@ -243,7 +243,7 @@ extension RaftReplica {
         sequence += 1
         for position in followers.indices {
             let follower = followers[position]
-            followers[position].noteClockProbe(sequence, at: now)
+            followers[position].noteClockProbe(sequence, at: now, roundTrip: pace(of: follower.replica).roundTrip)
             if let departing = follower.departing, follower.departSequence == nil,
                 min(commit, follower.match) >= departing
             {

@@ -29,8 +29,10 @@ extension RaftReplica {
         observe(now, wall)
         if let transfer { return .alreadyTransferring(transfer.target) }
         guard let chosen = transferTarget(target) else { return .noTarget }
-        // The target has to store the last entries, and then its vote. A sync that never ends must not count here.
-        let time = Limits.leadershipTransferTimeout + delay(of: chosen) + pace(of: chosen).longestSync * 2
+        // The target has to store the last entries, and then its vote. No payment is taken meanwhile, so a sync that
+        // has not ended, or a stall that is over, must not count here.
+        let sync = min(pace(of: chosen).longestSync, Limits.longestTransferSync)
+        let time = Limits.leadershipTransferTimeout + delay(of: chosen) + sync * 2
         transfer = Transfer(target: chosen, deadline: self.now + time)
         continueTransfer(&effects)
         finish(&effects)
@@ -79,7 +81,9 @@ extension RaftReplica {
     }
 
     mutating func tickTransfer(_ effects: inout [RaftEffect]) {
-        if let running = transfer, now >= running.deadline || follower(running.target) == nil {
+        if let running = transfer,
+            now >= running.deadline || follower(running.target).map({ isResponsive(followers[$0]) }) != true
+        {
             RareEvent.transferFailed.happened()
             transfer = nil
         }

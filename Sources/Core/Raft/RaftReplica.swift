@@ -84,7 +84,8 @@ package struct RaftReplica: Sendable {
     var unreadableFor = MonotonicTime.Span.zero
     /// Since it last knew a leader, this replica has taken part in an election. See `awaitsSlowElection`.
     var isElecting = false
-    var slowElectionEnds = MonotonicTime(0)
+    /// When that election has last waited for a slow sync.
+    var awaitedSyncAt: MonotonicTime?
     /// The last term for which this replica has granted a pre-vote.
     var yieldedIn = Term.zero
 

@@ -28,6 +28,8 @@ final class Peer {
     private(set) var outflow = Outflow()
     /// The position in `GroupTable.all` of the group that may send first when the link has room again.
     var nextSender = 0
+    /// The bytes of credits that may still be written to a full link. They are renewed only when entries have room too.
+    var creditRoom = 0
     private(set) var heartbeat: NodeHeartbeat?
     /// The last mark that the peer has sent, also on an earlier connection.
     private(set) var mark = DiskMark.blank
@@ -88,6 +90,7 @@ final class Peer {
     func measureOutflow(now: MonotonicTime) {
         guard let connection else { return }
         outflow.measure(position: connection.takenBytes, unsent: connection.unsentBytes, now: now)
+        if room > 0 { creditRoom = outflow.limit }
         guard outflow.takesHeartbeats, !lateReplies.isEmpty else { return }
         for reply in exchange(&lateReplies, with: []) { add(reply) }
     }

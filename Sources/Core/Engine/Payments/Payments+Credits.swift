@@ -58,10 +58,13 @@ final class CreditRouter: NodePart {
 
     private func isGood(_ peer: Peer) -> Bool { peer.heartbeat != nil && !peer.quality.isSlow(now: now) }
 
-    /// Credits finish work that is begun, so twice as many bytes may wait before them as before new entries.
+    /// Credits finish work that is begun, so they have a share of a link that entries keep full.
     @discardableResult
     private func send(_ message: CreditMessage, to peer: Peer?) -> Bool {
-        guard let peer, peer.isConnected, peer.room + peer.outflow.limit > 0 else { return false }
+        guard let peer, peer.isConnected, case let room = peer.room, room > 0 || peer.creditRoom > 0 else {
+            return false
+        }
+        defer { peer.creditRoom -= room - peer.room }
         let node = peer.node
         switch message {
         case .batch(let batch): links.sendFrame(.creditBatch, to: node) { $0.raw(batch.bytes.bytes) }

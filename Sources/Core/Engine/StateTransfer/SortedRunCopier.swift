@@ -73,7 +73,7 @@ final class SortedRunCopier: NodePart {
         case .runListRequest:
             guard let shard = replicas.groups[try reader.id()]?.clearing else { return }
             let names = SortedRunKind.allCases.flatMap { shard.runs($0).offeredNames }.prefix(Self.maximumNames)
-            links.sendFrame(.runListReply, to: node) { for name in names { name.encode(into: &$0) } }
+            links.offerFrame(.runListReply, to: node) { for name in names { name.encode(into: &$0) } }
         case .runListReply:
             var names: [SortedRunName] = []
             while reader.left > 0 { names.append(try SortedRunName(decoding: &reader)) }

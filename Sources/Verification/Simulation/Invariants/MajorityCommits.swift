@@ -20,8 +20,11 @@ struct MajorityCommits: Invariant {
         var isIdle: Bool
         /// The end of the majority's shortest log, if that lacks committed entries and gets them over a narrow link.
         var catchesUpAt: LogIndex?
-        /// Whether the leader of that term leads because the map prefers it, replicas move, or clients miss a node.
-        var isPlanned: Bool
+        /// The leader of that term, if it still leads, and the node that the map prefers.
+        var leader: NodeID?
+        var preferred: NodeID?
+        /// Whether the shard's replicas move, or some client cannot reach a node.
+        var mayMove: Bool
         /// Whether a link between its replicas has a limited bandwidth.
         var hasNarrowLink: Bool
         /// When a node last fell silent for a moment. Its peers cannot tell that from its death.
@@ -59,6 +62,7 @@ struct MajorityCommits: Invariant {
             watch.progressAt = now
         }
         watch.last = sample
+        watch.last.leader = sample.leader ?? last.leader
         watches[shard.position] = watch
         let majority = "shard \(shard), whose majority has needed \(sample.pace) µs since \(watch.since) µs,"
         guard now - watch.progressAt <= sample.limit else {
@@ -66,7 +70,8 @@ struct MajorityCommits: Invariant {
         }
         guard now - watch.since > sample.limit else { return nil }
         hasJudged = true
-        guard sample.committed.term != last.committed.term, !sample.isPlanned, now > sample.stalledAt + sample.limit
+        let isPlanned = sample.mayMove || sample.leader == sample.preferred && sample.leader != last.leader
+        guard sample.committed.term != last.committed.term, !isPlanned, now > sample.stalledAt + sample.limit
         else { return nil }
         if sample.hasNarrowLink, moved.insert(shard).inserted { return nil }
         return "\(majority) has got another leader in term \(sample.committed.term)"

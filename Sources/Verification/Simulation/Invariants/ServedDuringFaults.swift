@@ -72,8 +72,8 @@ struct ServedDuringFaults: Invariant {
     }
 
     mutating func judge(at now: UInt64, _ replay: LiveReplay) -> String? {
-        while let (id, shard, hasPromptBank, at, due) = open.first, due <= now {
-            open.removeFirst()
+        defer { open.removeAll { $0.due <= now } }
+        for (id, shard, hasPromptBank, at, due) in open where due <= now {
             tally.checks += 1
             let payment = "\(id) of shard \(shard), sent at \(at) µs,"
             if undecided.contains(id) { return "\(payment) has no decision" }

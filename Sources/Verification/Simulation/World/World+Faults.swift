@@ -264,14 +264,14 @@ extension World {
         let ways = random.pick(choices).filter { $0 != $1 }
         let ends = ways.prefix(6).map { "\($0 + 1)>\($1 + 1)" }.joined(separator: " ")
         trace.add(.notice, at: now, node: fault.node, 0, "#\(fault.number): \(value) on \(ways.count) ways: \(ends)")
-        let usual = SimulatedNetwork.Way()[keyPath: property]
-        for (from, to) in ways { network[from, to][keyPath: property] = value }
-        heal(fault) {
-            for (from, to) in ways { self.network[from, to][keyPath: property] = usual }
-            // Packets on their way are still late.
-            let last = self.wires.flatMap { $0?.sides ?? [] }.map(\.last).max() ?? 0
-            self.service.disturb(at: max(self.now, last))
+        func set(_ value: Value) {
+            // Packets that are on their way are still late, and so are the three steps of a handshake.
+            let last = wires.flatMap { $0?.sides ?? [] }.map(\.last).max() ?? 0
+            service.disturb(at: max(now, last), delay: 3 * (ways.map { network[$0, $1].delay }.max() ?? 0))
+            for (from, to) in ways { network[from, to][keyPath: property] = value }
         }
+        set(value)
+        heal(fault) { set(SimulatedNetwork.Way()[keyPath: property]) }
     }
 
     private func partition(_ fault: PlannedFault, _ random: inout SeededRandom) {

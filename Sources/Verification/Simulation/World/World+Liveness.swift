@@ -36,7 +36,7 @@ extension World {
         }
         for place in faults { queue.push(.fault(place), at: now + plan[place].at) }
         service.disturb(at: now)
-        mapAtRest = map.number
+        mapAtRest = map
         judge(atLeastUntil: now + 7_000_000, thenFor: parameters.draws.pick("lasting time", [5, 5, 15]) * 1_000_000)
         guard violation == nil else { return false }
         trace.add(.phase, at: now, node: 0, 0, "the lasting faults end")
@@ -44,7 +44,7 @@ extension World {
         let lastSync = machines.map(\.logSyncDelay).max() ?? 0
         endFaults()
         service.disturb(at: now, delay: lastSync)
-        judge(atLeastUntil: service.disturbedAt + 2 * Self.judgingInterval, thenFor: 0)
+        judge(atLeastUntil: service.disturbedAt + 2 * Self.judgingInterval, thenFor: Self.judgingInterval)
         paymentTimes = [:]
         return violation == nil
     }
@@ -52,7 +52,7 @@ extension World {
     /// Judges until every shard with a working majority has been settled for `span` microseconds.
     private func judge(atLeastUntil start: UInt64, thenFor span: UInt64) {
         let shards = topology.placements.map(\.shard)
-        var end = start
+        var (start, end) = (start, start)
         while now < end, violation == nil {
             _ = run(until: now + Self.judgingInterval)
             for shard in shards { judge(shard) }
@@ -60,6 +60,7 @@ extension World {
             let prompt = shards.filter { paymentTimes[$0] == ServedDuringFaults.limit && !$0.isDirectory }
             service.expectCredits(among: canDeliverCredits ? prompt : [], at: now, checker.replay)
             checker.report(ServedDuringFaults.self, service.judge(at: now, checker.replay))
+            start = max(start, service.disturbedAt + 2 * Self.judgingInterval)
             // Moving replicas may change the majorities for ever, so the end is set once.
             if now <= start {
                 end = max(start, (shards.compactMap(checker.majorityCommits.settlesAt).max() ?? 0) + span)
@@ -124,11 +125,11 @@ extension World {
         let leader = machines.first { replica(on: $0).map { $0.role == .leader && $0.term == term } ?? false }
         let shortest = majority.voters.compactMap { replica(on: $0)?.lastIndex }.min() ?? index
         let places = checker.members[shard.position].voters.map { machine($0.node).position }
-        let movesReplicas = map.number > mapAtRest
+        let movesReplicas = map.wanted(shard) != mapAtRest?.wanted(shard)
         return MajorityCommits.Sample(
             pace: majority.pace, committed: (index, term), isIdle: leader.flatMap(replica)?.lastIndex == index,
             catchesUpAt: majority.bandwidth != nil && shortest < index ? shortest : nil,
-            isPlanned: leader?.node == map.wanted(shard).first || movesReplicas || clientRoundTrip == nil,
+            leader: leader?.node, preferred: map.wanted(shard).first, mayMove: movesReplicas || clientRoundTrip == nil,
             hasNarrowLink: places.contains { from in places.contains { network[from, $0].bandwidth != nil } },
             stalledAt: stalledAt)
     }

@@ -74,8 +74,8 @@ package final class World {
     var newWork: NewWork
     /// While faults stay: the microseconds within which each shard must decide a payment now, if it must.
     var paymentTimes: [ShardID: UInt64] = [:]
-    /// The number of the map before the lasting faults. A later map moves replicas.
-    var mapAtRest: UInt64 = 0
+    /// The map before the lasting faults.
+    var mapAtRest: ClusterMap?
     /// When a node last fell silent for so long that a leader may change: because of a long iteration, or of a lost
     /// packet on a link without a fault.
     var stalledAt: UInt64 = 0

@@ -31,7 +31,8 @@ extension ShardLeader {
         if target != outgoing[slot].target || isOverdue(sentAt: outgoing[slot].lastSent, to: target) {
             outgoing[slot].lastSent = now
             outgoing[slot].target = target
-            outgoing[slot].sent = .zero
+            // A confirmation that has arrived may still wait for this shard's log.
+            outgoing[slot].sent = outgoing[slot].waitingConfirmation?.cursor.number ?? outgoing[slot].stagedConfirmation
             outgoing[slot].way &+= 1
         }
         guard last > outgoing[slot].sent else { return }
