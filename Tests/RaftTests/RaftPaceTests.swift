@@ -10,6 +10,8 @@ private final class SlowGroup {
     /// The time of a message, by sender, and of a sync, by node.
     var delays: [UInt32: Span] = [:]
     var syncTimes: [UInt32: Span] = [:]
+    /// Pairs of nodes without a link.
+    var cuts: Set<Set<UInt32>> = []
     private(set) var elapsed = Span.zero
     private var underWay: [(due: Span, message: RaftMessage)] = []
     private var writtenAt: [ReplicaID: Span] = [:]
@@ -25,6 +27,10 @@ private final class SlowGroup {
     }
 
     private func delay(_ replica: ReplicaID) -> Span { delays[replica.node.rawValue] ?? .zero }
+
+    private func areLinked(_ one: ReplicaID, _ other: ReplicaID) -> Bool {
+        one != other && !cuts.contains([one.node.rawValue, other.node.rawValue])
+    }
 
     private func syncAge(_ replica: ReplicaID) -> Span {
         Span(nanoseconds: elapsed.nanoseconds - (writtenAt[replica] ?? elapsed).nanoseconds)
@@ -42,10 +48,11 @@ private final class SlowGroup {
         elapsed = elapsed + .milliseconds(10)
         let running = group.nodes.map(\.id).filter(group.isUp)
         for me in running {
-            let paces = running.filter { $0 != me }.map {
+            let paces = running.filter { areLinked(me, $0) }.map { peer in
                 PeerPace(
-                    node: $0.node, roundTrip: delay(me) + delay($0), syncAge: syncAge($0),
-                    longestSync: syncTimes[$0.node.rawValue] ?? .zero, mayVote: group[$0.node.rawValue].mayVote)
+                    node: peer.node, roundTrip: delay(me) + delay(peer), syncAge: syncAge(peer),
+                    longestSync: syncTimes[peer.node.rawValue] ?? .zero, mayVote: group[peer.node.rawValue].mayVote,
+                    links: running.filter { areLinked(peer, $0) }.map(\.node))
             }
             let age = syncAge(me)
             group.act(me) {
@@ -57,7 +64,7 @@ private final class SlowGroup {
         underWay += exchange(&group.network, with: []).map { (elapsed + delay($0.from), $0) }
         let arrived = underWay.filter { $0.due <= elapsed }
         underWay.removeAll { $0.due <= elapsed }
-        for (_, message) in arrived { group.deliver(message) }
+        for (_, message) in arrived where areLinked(message.from, message.to) { group.deliver(message) }
         for me in running where syncAge(me) >= syncTimes[me.node.rawValue] ?? .zero {
             writtenAt[me] = nil
             group.sync(me)
@@ -169,6 +176,29 @@ struct RaftPaceTests {
         slow.group.propose(1, "x")
         slow.run(.seconds(5))
         #expect(slow.hasReadyLeader && (slow.group.leader == replica(1)) == (slowFollowers > 0))
+    }
+
+    @Test("a leader that waits for a stalled disk gives way to a follower with other voters", arguments: [3, 5])
+    func quorumBeyondReach(voters: Int) {
+        let slow = SlowGroup(RaftOperationTests.busy(UInt32(voters)))
+        slow.cuts = voters == 3 ? [[1, 3]] : [[1, 4], [1, 5]]
+        slow.syncTimes[voters == 3 ? 1 : 3] = .seconds(3_600)
+        slow.group.propose(1, "x")
+        let hasMoved = slow.run(.seconds(2)) { slow.group.leader == replica(2) && slow.hasReadyLeader }
+        #expect(hasMoved)
+    }
+
+    @Test("a dead voter is no part of a better quorum")
+    func deadVoterIsNotFast() {
+        let slow = SlowGroup(RaftOperationTests.busy())
+        slow.group.crash(replica(3))
+        slow.syncTimes[1] = .seconds(2)
+        slow.group.propose(1, "x")
+        slow.group.act(replica(1)) { raft, now, effects in
+            raft.paces = [PeerPace(node: NodeID(2))]
+            raft.logSyncAge(.seconds(2), now: now, &effects)
+        }
+        #expect(slow.group[1].role == .leader)
     }
 
     @Test("a leader that hears no quorum steps down, also on long links")

@@ -34,6 +34,19 @@ struct ProfileTests {
         #expect(worlds.map(\.seconds).max() == 180)
     }
 
+    @Test("a sweep of a thousand worlds may leave 3% undecided")
+    func undecided() {
+        #expect(!SweepCoverage.areTooMany(undecided: 30, of: 1_000))
+        #expect(SweepCoverage.areTooMany(undecided: 31, of: 1_000))
+        #expect(!SweepCoverage.areTooMany(undecided: 10, of: 100))
+    }
+
+    @Test("most worlds have faults that stay")
+    func lastingFaults() {
+        let plans = (1...1_000).map { WorldParameters(seed: $0, profile: WorldProfile(seed: $0)).plan() }
+        #expect(plans.count { $0.contains(where: \.isOfLastingPhase) } > 600)
+    }
+
     /// A script that misses one of its events is a violation too.
     @Test("a script reaches its race, and the cluster survives it", arguments: WorldScript.allCases, UInt64(1)...2)
     func scripts(script: WorldScript, seed: UInt64) {

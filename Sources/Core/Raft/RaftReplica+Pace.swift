@@ -15,16 +15,19 @@ package struct PeerPace: Hashable, Sendable {
     package var longestSync: MonotonicTime.Span
     /// False while the replica is recovering or halted.
     package var mayVote: Bool
+    /// The nodes that its node is connected to.
+    package var links: [NodeID]
 
     package init(
         node: NodeID, roundTrip: MonotonicTime.Span = .zero, syncAge: MonotonicTime.Span = .zero,
-        longestSync: MonotonicTime.Span = .zero, mayVote: Bool = true
+        longestSync: MonotonicTime.Span = .zero, mayVote: Bool = true, links: [NodeID] = []
     ) {
         self.node = node
         self.roundTrip = roundTrip
         self.syncAge = syncAge
         self.longestSync = longestSync
         self.mayVote = mayVote
+        self.links = links
     }
 
     /// The wait that a write must expect there.
@@ -38,7 +41,7 @@ extension RaftReplica {
     /// varies twofold, because a write may first have to wait for the sync before it.
     private static let betterFactor: UInt64 = 4
 
-    /// A replica that the caller has not measured counts as quick.
+    /// Without a link to a replica, no time is added for it.
     func pace(of replica: ReplicaID) -> PeerPace {
         paces.first { $0.node == replica.node } ?? PeerPace(node: replica.node)
     }
@@ -88,14 +91,26 @@ extension RaftReplica {
 
     var hasSlowDisk: Bool { syncAge > Limits.leaderSyncWarning }
 
-    /// Whether the followers of this leader are a quorum without it, and far faster than its disk.
-    var hasBetterQuorum: Bool {
-        let better = followers.count { follower in
-            let pace = pace(of: follower.replica)
-            return memberships.current.isVoter(follower.replica) && !follower.isRecovering && isResponsive(follower)
-                && (pace.roundTrip + pace.syncTime) * Self.betterFactor < syncAge
+    /// The follower that should lead instead of this leader, because disks have held it up for at least `time`, and
+    /// that follower has a far faster quorum. A voter that only the follower reaches counts as fast. If it is not, the
+    /// follower will know, and stay.
+    func betterLeader(after time: MonotonicTime.Span) -> ReplicaID? {
+        let voters = memberships.current.voters
+        // A leader that reaches all voters already has the fastest quorum, so only its own disk can be the cause.
+        let wait = paces.count + 1 < voters.count ? max(syncAge, fastestQuorum(by: \.syncAge) ?? .zero) : syncAge
+        guard wait >= time else { return nil }
+        let fast = followers.filter { follower in
+            guard let pace = paces.first(where: { $0.node == follower.replica.node }) else { return false }
+            return voters.contains(follower.replica) && pace.mayVote && isResponsive(follower)
+                && (pace.roundTrip + pace.syncTime) * Self.betterFactor < wait
         }
-        return better >= memberships.current.quorum
+        let known = fast.count + (voters.contains(me) && syncAge * Self.betterFactor < wait ? 1 : 0)
+        let unreached = voters.filter { voter in voter != me && !paces.contains { $0.node == voter.node } }
+        let better = fast.filter { follower in
+            let links = pace(of: follower.replica).links
+            return known + unreached.count { links.contains($0.node) } >= memberships.current.quorum
+        }
+        return better.max { $0.match < $1.match }?.replica
     }
 
     // MARK: - Full links

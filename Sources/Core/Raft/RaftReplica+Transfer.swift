@@ -88,10 +88,12 @@ extension RaftReplica {
             transfer = nil
         }
         notePreferred()
-        if transfer == nil, now >= nextForcedTransfer, clockUnfit || hasWorseDisk(for: Limits.leaderSyncWarning) {
-            nextForcedTransfer = now + Limits.leaderSyncFailure
-            transferLeadership(to: nil, now: now, &effects)
-        }
+        guard transfer == nil, now >= nextForcedTransfer else { return }
+        let mustLeave = clockUnfit || unreadableFor >= Limits.leaderSyncWarning
+        let better = mustLeave ? nil : betterLeader(after: Limits.leaderSyncWarning)
+        guard mustLeave || better != nil else { return }
+        nextForcedTransfer = now + Limits.leaderSyncFailure
+        transferLeadership(to: better, now: now, &effects)
     }
 
     private mutating func notePreferred() {
@@ -132,20 +134,17 @@ extension RaftReplica {
         finish(&effects)
     }
 
-    private func hasWorseDisk(for time: MonotonicTime.Span) -> Bool {
-        unreadableFor >= time || syncAge >= time && hasBetterQuorum
-    }
-
     mutating func checkSyncAge(_ effects: inout [RaftEffect]) {
-        guard hasWorseDisk(for: Limits.leaderSyncFailure) else { return }
+        let better = betterLeader(after: Limits.leaderSyncFailure)
+        guard better != nil || unreadableFor >= Limits.leaderSyncFailure else { return }
         if memberships.current.voters == [me] { return }  // No other replica could lead instead.
         RareEvent.steppedDownForDisk.happened()
-        stepDown(&effects)
+        stepDown(for: better, &effects)
     }
 
-    /// Gives up the leadership at once and wakes the best follower, so that nobody waits for a timeout.
-    mutating func stepDown(_ effects: inout [RaftEffect]) {
-        if let target = transferTarget(nil) { send(.timeoutNow, to: target, &effects) }
+    /// Gives up the leadership at once and wakes `successor` or the best follower, so that nobody waits for a timeout.
+    mutating func stepDown(for successor: ReplicaID? = nil, _ effects: inout [RaftEffect]) {
+        if let target = transferTarget(successor) { send(.timeoutNow, to: target, &effects) }
         becomeFollower(term: term, leader: nil, &effects)
     }
 }

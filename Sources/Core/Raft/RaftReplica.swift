@@ -34,7 +34,7 @@ package struct RaftReplica: Sendable {
     package var preferred: NodeID?
     /// Set by the caller while this replica has much to apply. It then lets others campaign first.
     package var isBehind = false
-    /// Set by the caller, for the replicas that it is connected to; see RaftReplica+Pace.swift.
+    /// Set by the caller, for the replicas with which this one can exchange messages; see RaftReplica+Pace.swift.
     package var paces: [PeerPace] = []
 
     // The Raft paper calls this "state on all servers".

@@ -140,12 +140,12 @@ extension Replicas {
     func measurePaces() {
         for group in groups.all {
             group.raft.paces.removeAll(keepingCapacity: true)
-            for other in group.comparison.others {
+            for other in group.comparison.others where group.comparison.trusts(other.node) {
                 guard let peer = links.peer(other.node), let heartbeat = peer.heartbeat else { continue }
                 group.raft.paces.append(
                     PeerPace(
                         node: peer.node, roundTrip: peer.delay, syncAge: heartbeat.syncAge,
-                        longestSync: heartbeat.longestSync, mayVote: other.summary.mayVote && other.dispute == nil))
+                        longestSync: heartbeat.longestSync, mayVote: other.summary.mayVote, links: heartbeat.links))
             }
         }
     }

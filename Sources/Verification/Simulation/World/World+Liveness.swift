@@ -153,9 +153,11 @@ extension World {
         let bandwidth = ([majority.bandwidth] + clientLinks.map(\.bandwidth)).compactMap { $0 }.min()
         let hasBandwidth = bandwidth.map { $0 >= 30_000 + 500 * load } ?? true
         let hasTime = majority.voters.allSatisfy { $0.recordTime * load <= 500_000 }
+        // A sorted run costs up to eight syncs, and those of a world are tiny.
+        let hasDisk = load * 8 * parameters.syncLatency / UInt64(parameters.runRecords) <= 500_000
         // One shard may get most of the load. Its pipeline holds two entries, and a client gets half of its queue.
         let underWay = load * 2 * pace / 1_000_000
         let hasRoom = underWay < min(parameters.entryRecords, parameters.shardQueueRecords / 4)
-        return hasBandwidth && hasTime && hasRoom ? max(ServedDuringFaults.limit, 2_000_000 + 6 * pace) : nil
+        return hasBandwidth && hasTime && hasDisk && hasRoom ? max(ServedDuringFaults.limit, 2_000_000 + 6 * pace) : nil
     }
 }
