@@ -11,6 +11,9 @@ struct AdmissionTests {
     /// The milliseconds that a reply takes beside its queue, and the replies of each of the last milliseconds.
     private var latency = 0
     private var underWay: [[(connection: UInt32, bytes: [UInt8])]] = []
+    /// Replies leave only in every so many milliseconds, as after the syncs of a slow disk.
+    private var syncTime = 1
+    private var steps = 0
     /// By token.
     private var offeredAt: [MonotonicTime] = []
 
@@ -31,7 +34,8 @@ struct AdmissionTests {
                 underWay[underWay.count - 1] += world.cluster.nodes[node].held.prefix(count)
                 world.cluster.nodes[node].held.removeFirst(count)
             }
-            while underWay.count > latency { world.cluster.replies += underWay.removeFirst() }
+            steps += 1
+            while steps % syncTime == 0, underWay.count > latency { world.cluster.replies += underWay.removeFirst() }
             world.step()
         }
     }
@@ -84,6 +88,15 @@ struct AdmissionTests {
         run(4_000, offering: [1: rate])
         world.completions = []
         run(4_000, offering: [1: rate])
+        #expect(shed.count == 0 && world.core.waitingRequests == 0)
+    }
+
+    @Test(arguments: [150, 250, 390])
+    mutating func theBurstsOfASlowQuorumAreNoQueue(milliseconds: Int) {
+        lengthenTheWay(by: milliseconds, rate: 2)
+        syncTime = milliseconds
+        world.cluster.responseDelay = UInt16(2 * milliseconds)
+        run(10_000, offering: [1: 2])
         #expect(shed.count == 0 && world.core.waitingRequests == 0)
     }
 
@@ -203,7 +216,7 @@ struct AdmissionTests {
 
 extension World {
     /// The other nodes tell the client that they miss this one.
-    fileprivate func reportMissed(_ node: Int) {
+    func reportMissed(_ node: Int) {
         var writer = WireWriter()
         writer.frame(.suspicion, request: 0) { $0.id(NodeID(UInt32(node + 1))) }
         for connection in open where position(core.node(of: ConnectionID(connection)).id) != node {

@@ -35,4 +35,28 @@ struct SlowQuorumTests {
         pay(3, taking: 700)
         #expect(world.isAccepted(3) && world.cluster.submits == submits + 1)
     }
+
+    @Test("is not taken for a quick one because of a reply that needs no quorum")
+    mutating func quickReply() {
+        pay(1, taking: 700)
+        pay(2, taking: 700)
+        pay(1, taking: 2)
+        let submits = world.cluster.submits
+        pay(3, taking: 700)
+        #expect(world.isAccepted(3) && world.cluster.submits == submits + 1)
+    }
+
+    @Test("is left as soon as any other leader when its peers miss it")
+    mutating func failure() {
+        pay(1, taking: 900)
+        pay(2, taking: 900)
+        let successor = world.follower(of: 1)
+        world.cluster.nodes[leader].isPaused = true
+        world.submit(3)
+        world.step(150)
+        world.reportMissed(leader)
+        world.lead(1, successor)
+        world.step(50)
+        #expect(world.isAccepted(3))
+    }
 }

@@ -89,7 +89,8 @@ struct FullLinkTests {
     @Test("nodes connect over links that take two seconds, and their shard counts as able to decide")
     mutating func longLinks() {
         slowAll(Pace(milliseconds: 2_000))
-        cluster.run(milliseconds: 30_000)
+        // The shard has an election, and then returns to its preferred leader.
+        cluster.run(milliseconds: 60_000)
         pay(seconds: 6)
         var isStalled = false
         for _ in 0..<5 {
@@ -99,6 +100,22 @@ struct FullLinkTests {
             }
         }
         #expect(!isStalled && !scenario.client.decisions.isEmpty)
+    }
+
+    @Test("a payment takes one round trip, also if a leader could close hundreds of entries in that time")
+    func longRoundTrip() throws {
+        slowAll(Pace(milliseconds: 300))
+        cluster.run(milliseconds: 30_000)
+        cluster.connect(scenario.client, to: try #require(cluster.leader(of: shard)))
+        var requests: [UInt64] = []
+        var late = 0
+        for number in 1...UInt64(1_000) {
+            requests.append(scenario.submit(scenario.payment(number, from: 0, to: 1, amount: 1)))
+            cluster.run(milliseconds: 4)
+            // The payment that was sent 700 ms ago. The first two seconds are left out.
+            if number > 675, scenario.client.decisions[requests[requests.count - 175]] == nil { late += 1 }
+        }
+        #expect(late == 0)
     }
 
     @Test("credits are not repeated while their confirmation is on its way")
@@ -112,5 +129,24 @@ struct FullLinkTests {
         cluster.expect(cluster.confirmedBatches(from: source, to: destination) == 1, within: 5_000)
         let batches = cluster.running.reduce(0) { $0 + ($1.engine?.metrics.creditBatchesSent ?? 0) }
         #expect(batches == 1)
+    }
+
+    @Test("credits get their share of a link that entries keep full")
+    func creditsOnAFullLink() throws {
+        let scenario = try Scenario()
+        let cluster = scenario.cluster
+        cluster.run(milliseconds: 500)
+        let (source, destination, creditor) = try scenario.crossing()
+        let (from, to) = (try #require(cluster.leader(of: source)), try #require(cluster.leader(of: destination)))
+        try #require(from != to)
+        cluster.connect(scenario.client, to: from)
+        for machine in cluster.machines { cluster.slow(machine.node, Pace(bytesPerSecond: 50_000)) }
+        var confirmed: [UInt64] = []
+        for step in 0..<UInt64(320) {
+            _ = scenario.submit((1...50).map { scenario.payment(step * 50 + $0, from: 0, to: creditor, amount: 1) })
+            cluster.run(milliseconds: 50)
+            if step % 80 == 79 { confirmed.append(cluster.confirmedBatches(from: source, to: destination)) }
+        }
+        #expect(zip(confirmed, confirmed.dropFirst()).allSatisfy(<), "\(confirmed)")
     }
 }

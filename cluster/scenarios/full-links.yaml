@@ -1,5 +1,5 @@
-# The links carry about two thirds of the load, and then a node dies.
-# Votes must get through the full links, and the payments that do not fit must be refused.
+# A node dies while the links are full.
+# They carry about two thirds of the load. Votes must get through, and the payments that do not fit must be refused.
 version: 1
 name: full-links
 cluster: {nodes: 3, shards: 12}

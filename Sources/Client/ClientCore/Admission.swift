@@ -56,6 +56,8 @@ struct Admission {
         var sum: UInt64 = 0
         var count: UInt64 = 0
         var least = UInt64.max
+        /// The longest time without a reply while one was due.
+        var pause = Span.zero
         /// The most records that were under way.
         var peak = 0.0
         var ended = 0.0
@@ -87,6 +89,7 @@ struct Admission {
     ) {
         if now != repliedAt { advance(to: now) }
         if now - repliedAt > Self.burstWait { servesSince = now }
+        sample.pause = max(sample.pause, min(now - repliedAt, wait))
         repliedAt = now
         if count > 0 { self.responseDelay = responseDelay }
         if responseDelay > .zero { reserved += Double(count) }
@@ -114,13 +117,15 @@ struct Admission {
             replyBase = base
             window = max(window, rate * (Span(nanoseconds: replyBase + responseBase) + Self.target).milliseconds)
         }
-        var base = replyBase
+        // A slow quorum decides in bursts, and a record waits for up to two of them without any queue.
+        let bursts = 2 * (max(sample.pause, Self.period).nanoseconds - Self.period.nanoseconds)
+        var base = replyBase + bursts
         var measured = sample.sum / sample.count
         if reserved >= 1, case let response = responseDelay.nanoseconds, response > 0 {
             // If the leader replies promptly, a lasting response delay comes from the banks, and not from a queue.
             let isPrompt = measured < base + Self.target.nanoseconds / 4
             if isPrompt || response < responseBase { responseBase = (7 * responseBase + response) / 8 }
-            base = base + responseBase
+            base = base + responseBase + bursts
             measured = measured + response
         }
         let target = isOverloaded(now) ? Self.overloadTarget : Self.target

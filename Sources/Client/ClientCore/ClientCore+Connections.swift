@@ -33,7 +33,9 @@ extension ClientCore {
             let node = connections[index].node
             connections[index].roundTrip = now - connections[index].lastProgress
             nodes[node].distance = min(nodes[node].distance, connections[index].roundTrip)
-        case .ready, .draining: break
+        case .ready, .draining:
+            guard connections[index].inflight > 0 || connections[index].isSuspect else { break }
+            nodes[connections[index].node].pauses.add(now - connections[index].lastProgress, now: now)
         }
         connections[index].lastProgress = now
         connections[index].isSuspect = false

@@ -58,7 +58,7 @@ extension ClientCore {
     /// How long a feed waits for a silent node. An idle connection to a node that its peers miss still looks ready, so
     /// a feed may move there later. It must leave again before its authorisation requests time out.
     private func feedTimeout(at node: NodeSigns) -> MonotonicTime.Span {
-        node.missedAt > node.lastHeard ? configuration.silence + node.distance : configuration.silentFeed
+        node.isMissed ? configuration.silence + node.distance : configuration.silentFeed
     }
 
     /// A bank keeps a connection to a second replica, which tells it when the first one falls silent.

@@ -125,9 +125,6 @@ extension ClientCore {
             return
         }
         replied(slot, by: connection, now, &out)
-        // The reply to a request in doubt may belong to its first try.
-        let sentAt = slab.entries[index].inDoubt ? slab.entries[index].offeredAt : slab.entries[index].sentAt
-        nodes[connections[connection].node].decision = (now - sentAt, now)
         measure(slot, decisions, now)
         for record in 0..<decisions.count {
             out.completions.append(slab.completion(index, record, RecordResult(decisions[record])))

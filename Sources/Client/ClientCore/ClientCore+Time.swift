@@ -93,9 +93,8 @@ extension ClientCore {
                     continue
                 }
                 let node = connections[index].node
-                let slowness = nodes[node].decision.time * 2
-                let isRecent = now - nodes[node].decision.at < slowness + configuration.giveUpSilent
-                let timeout = max(configuration.silence + nodes[node].distance, isRecent ? slowness : .zero)
+                let pause = nodes[node].isMissed ? .zero : nodes[node].pauses.usual(now)
+                let timeout = max(configuration.silence + nodes[node].distance, pause * 2)
                 // Only the quorum may be slow. Its replies would be lost with the connection, again and again.
                 if silent * 2 > configuration.giveUpSilent,
                     connections[index].pingedAt < connections[index].lastProgress

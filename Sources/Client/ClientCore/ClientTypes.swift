@@ -23,8 +23,8 @@ package struct ClientConfiguration: Sendable {
     /// for results before it sends more has nothing to gain from that.
     package var sheds = true
     /// If a connection is silent for this long although replies are due, the client probes other replicas for the
-    /// leader. A distant node gets as much more as its messages need, and a slow one twice the time of its last
-    /// decision. The other nodes notice a silent leader at about this time.
+    /// leader. A distant node gets as much more as its messages need, and a slow one twice its usual pause between
+    /// replies. The other nodes notice a silent leader at about this time.
     package var silence = Span.milliseconds(150)
     /// A connection that is silent for this long is closed and opened again. A slow link gets more time, and after
     /// half of it the client asks the node for a sign of life.

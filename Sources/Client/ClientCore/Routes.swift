@@ -63,13 +63,14 @@ struct NodeSigns {
     var missedAt = MonotonicTime(0)
     /// The shortest time in which the node has replied to a hello. Before the first reply, the client expects a second.
     var distance = MonotonicTime.Span.seconds(1)
-    /// How long the node's last decision took, and when it came. A slow quorum decides in bursts, and the node is
-    /// silent between them.
-    var decision = (time: MonotonicTime.Span.zero, at: MonotonicTime(0))
+    var pauses = ReplyPauses()
     /// The node is silent on every connection although replies or a handshake are due. It may be paused or partitioned.
     var isSuspect = false
     /// The node has refused the last handshake, because it has another topology.
     var mismatch: Refusal?
+
+    /// Whether another node has missed this one, and the client has not heard it since.
+    var isMissed: Bool { missedAt > lastHeard }
 }
 
 struct Connection {

@@ -41,9 +41,19 @@ extension ShardLeader {
             && !isBehind(router.windows) && (now - lastFlush < Limits.flushInterval || !ledger.hasOpenCredits)
     }
 
+    /// Whether the last entry is so recent that entries at this pace would use up `Limits.maximumUncommittedEntries`
+    /// before a slow quorum commits them. Payments would then wait for a further sync. Fewer and larger entries do not.
+    private func outrunsQuorum() -> Bool {
+        let most = Limits.maximumUncommittedEntries
+        guard let oldest = proposed.first?.entry.closedAt, now - oldest > Limits.tickInterval * UInt64(most) else {
+            return false
+        }
+        return (now - lastProposal) * UInt64(max(1, most - proposed.count)) < now - oldest
+    }
+
     /// Proposes the closed entries, and then the open entry if it is due. Called at the end of every loop iteration.
     func proposeIfDue(endsRound: Bool) {
-        if endsRound, !awaitsPayments() { isOpenEntryDue = true }
+        if endsRound, !awaitsPayments(), !outrunsQuorum() { isOpenEntryDue = true }
         guard isOpenEntryDue || !closed.isEmpty else { return }
         // The limit for unsynced bytes applies to all shards of the node together.
         guard isReady, replicas.unsyncedBytes < Limits.maximumUnsyncedBytes else { return }
