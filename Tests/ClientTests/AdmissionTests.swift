@@ -11,7 +11,7 @@ struct AdmissionTests {
     /// The milliseconds that a reply takes beside its queue, and the replies of each of the last milliseconds.
     private var latency = 0
     private var underWay: [[(connection: UInt32, bytes: [UInt8])]] = []
-    /// Replies leave only in every so many milliseconds, as after the syncs of a slow disk.
+    /// Replies leave in bursts, once in so many milliseconds, as after the syncs of a slow disk.
     private var syncTime = 1
     private var steps = 0
     /// By token.
@@ -35,7 +35,7 @@ struct AdmissionTests {
                 world.cluster.nodes[node].held.removeFirst(count)
             }
             steps += 1
-            while steps % syncTime == 0, underWay.count > latency { world.cluster.replies += underWay.removeFirst() }
+            while steps % syncTime < 5, underWay.count > latency { world.cluster.replies += underWay.removeFirst() }
             world.step()
         }
     }

@@ -36,11 +36,11 @@ struct SlowQuorumTests {
         #expect(world.isAccepted(3) && world.cluster.submits == submits + 1)
     }
 
-    @Test("is not taken for a quick one because of a reply that needs no quorum")
+    @Test("is not taken for a quick one because of one quick reply")
     mutating func quickReply() {
         pay(1, taking: 700)
         pay(2, taking: 700)
-        pay(1, taking: 2)
+        pay(4, taking: 2)
         let submits = world.cluster.submits
         pay(3, taking: 700)
         #expect(world.isAccepted(3) && world.cluster.submits == submits + 1)

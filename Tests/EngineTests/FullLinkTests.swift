@@ -118,6 +118,20 @@ struct FullLinkTests {
         #expect(late == 0)
     }
 
+    @Test("a distant follower keeps up with many small entries, so it is ready when the quorum needs it")
+    func distantFollower() {
+        cluster.slow(leader, to: [followers[0]], Pace(milliseconds: 800))
+        cluster.run(milliseconds: 5_000)
+        cluster.connect(scenario.client, to: leader)
+        for number in 1...UInt64(3_000) {
+            _ = scenario.submit(scenario.payment(number, from: 0, to: 1, amount: 1))
+            cluster.run(milliseconds: 4)
+        }
+        cluster.kill(followers[1])
+        let request = scenario.submit(scenario.payment(5_000, from: 0, to: 1, amount: 1))
+        cluster.expect(scenario.client.decisions[request] != nil, within: 3_500)
+    }
+
     @Test("credits are not repeated while their confirmation is on its way")
     func credits() throws {
         let scenario = try Scenario()
@@ -129,6 +143,35 @@ struct FullLinkTests {
         cluster.expect(cluster.confirmedBatches(from: source, to: destination) == 1, within: 5_000)
         let batches = cluster.running.reduce(0) { $0 + ($1.engine?.metrics.creditBatchesSent ?? 0) }
         #expect(batches == 1)
+    }
+
+    @Test("a shard with small entries gets its share of a link that another one keeps full")
+    func smallEntriesOnAFullLink() throws {
+        let scenario = try Scenario(shards: 4)
+        let cluster = scenario.cluster
+        cluster.run(milliseconds: 500)
+        let debtors = scenario.participants.indices
+        let shards = debtors.map { cluster.topology.slots.route(scenario.payment(1, from: $0, to: $0).id) }
+        let pairs = debtors.flatMap { one in debtors.map { (one, $0) } }
+        let (small, large) = try #require(
+            pairs.first { shards[$0] != shards[$1] && cluster.leader(of: shards[$0]) == cluster.leader(of: shards[$1]) }
+        )
+        let leader = try #require(cluster.leader(of: shards[small]))
+        let follower = try #require(cluster.machines.first { $0.node != leader })
+        cluster.connect(scenario.client, to: leader)
+        cluster.slow(leader, to: [follower.node], Pace(bytesPerSecond: 100_000))
+        for step in 0..<UInt64(600) {
+            if step < 200 { _ = scenario.submit(scenario.payment(step + 1, from: small, to: large, amount: 1)) }
+            if step % 5 == 0 {
+                _ = scenario.submit(
+                    (1...50).map { scenario.payment(step * 50 + $0, from: large, to: small, amount: 1) })
+            }
+            cluster.run(milliseconds: 10)
+        }
+        let lengths = [cluster.machine(leader), follower].compactMap(\.engine).map { engine in
+            (0..<engine.inspectedGroups).map(engine.inspectGroup).first { $0.shard == shards[small] }?.raft.lastIndex
+        }
+        #expect(try #require(lengths[0]) - #require(lengths[1]) < 30)
     }
 
     @Test("credits get their share of a link that entries keep full")

@@ -38,7 +38,7 @@ struct RaftOperationTests {
         cluster.watch = {
             if case .loadEntries = $1 { reads += 1 }
             guard case .send(let message) = $1, case .append(let append) = message.body else { return }
-            #expect(append.entries.count <= Limits.maximumInflightEntries)
+            #expect(append.entries.count <= Limits.maximumAppendEntries)
             #expect(append.entries.first.map { $0.index == append.previousIndex.next } ?? true)
             sent += append.entries.count
         }

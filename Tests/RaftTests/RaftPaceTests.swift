@@ -108,6 +108,22 @@ struct RaftPaceTests {
         #expect(campaigns)
     }
 
+    @Test("a distant replica with the newest log wins, although a candidate waits for a stalled voter again and again")
+    func newestLogIsDistant() {
+        for seed in UInt64(1)...20 {
+            let slow = SlowGroup(RaftOperationTests.busy(seed: seed))
+            slow.group.propose(1, "only node 1 has this")
+            slow.group.sync(replica(1))
+            slow.group.network.removeAll()
+            slow.group.crash(replica(1))
+            slow.group.restart(replica(1))
+            slow.delays = [1: .milliseconds(800)]
+            slow.syncTimes[2] = .seconds(60)
+            let isElected = slow.run(.seconds(8)) { slow.hasReadyLeader }
+            #expect(isElected, "seed \(seed)")
+        }
+    }
+
     @Test("a replica that asks for pre-votes again and again, and never wins, holds up no slow election")
     func hopelessCandidate() {
         let slow = SlowGroup(RaftOperationTests.busy())

@@ -298,6 +298,9 @@ final class RandomSchedule {
             return fail("new work is not accepted after the faults ended")
         }
         cluster.run(.milliseconds(200))
+        // A hole may reach beyond what the leader had applied. Only now can a snapshot pass it.
+        if let victim { cluster.repair(victim) }
+        cluster.run(.milliseconds(200))
         let members = cluster[leader].membership
         for id in members.voters + members.learners where cluster[id].commit < index {
             fail(

@@ -49,6 +49,9 @@ struct Admission {
     private var servesSince = MonotonicTime(0)
     private var repliedAt = MonotonicTime(0)
     private var shedAt: MonotonicTime?
+    /// When the replies last went on after a pause of more than a period. If a burst came before that pause too, the
+    /// nanoseconds by which it exceeded the period.
+    private var burst = (began: MonotonicTime(0), pause: UInt64(0))
 
     /// The waits for replies in one period, in nanoseconds.
     private struct Sample {
@@ -56,14 +59,15 @@ struct Admission {
         var sum: UInt64 = 0
         var count: UInt64 = 0
         var least = UInt64.max
-        /// The longest time without a reply while one was due.
-        var pause = Span.zero
         /// The most records that were under way.
         var peak = 0.0
         var ended = 0.0
     }
 
     private var used: Double { Double(records) + reserved }
+
+    /// Whether all replies since the last pause came within one period.
+    private var isInBurst: Bool { repliedAt - burst.began < Self.period }
 
     /// A second request may always follow a large one, so that the pipeline does not run empty.
     var hasRoom: Bool { used < window || requests < 2 && reserved < window }
@@ -89,7 +93,9 @@ struct Admission {
     ) {
         if now != repliedAt { advance(to: now) }
         if now - repliedAt > Self.burstWait { servesSince = now }
-        sample.pause = max(sample.pause, min(now - repliedAt, wait))
+        if case let pause = min(now - repliedAt, wait), pause > Self.period {
+            burst = (now, isInBurst ? pause.nanoseconds - Self.period.nanoseconds : 0)
+        }
         repliedAt = now
         if count > 0 { self.responseDelay = responseDelay }
         if responseDelay > .zero { reserved += Double(count) }
@@ -117,8 +123,9 @@ struct Admission {
             replyBase = base
             window = max(window, rate * (Span(nanoseconds: replyBase + responseBase) + Self.target).milliseconds)
         }
-        // A slow quorum decides in bursts, and a record waits for up to two of them without any queue.
-        let bursts = 2 * (max(sample.pause, Self.period).nanoseconds - Self.period.nanoseconds)
+        // A slow quorum decides in bursts. Without any queue, a record waits for up to three of them: for the two write
+        // batches that the log has in flight, and for its own. One more is the margin.
+        let bursts = isInBurst ? 4 * burst.pause : 0
         var base = replyBase + bursts
         var measured = sample.sum / sample.count
         if reserved >= 1, case let response = responseDelay.nanoseconds, response > 0 {

@@ -13,7 +13,7 @@ struct ReplyPauses {
         now - seenAt < Self.memory + longest * 2 ? longest : .zero
     }
 
-    /// Short pauses say nothing, because some replies need no quorum: refusals, and those to repeated payments.
+    /// Short pauses say nothing, because some frames need no quorum, such as refusals and the heartbeats of feeds.
     mutating func add(_ pause: MonotonicTime.Span, now: MonotonicTime) {
         let usual = usual(now)
         if pause * 2 >= usual { (longest, seenAt) = (max(usual, pause), now) }

@@ -136,8 +136,11 @@ public enum Limits {
     /// When the connection to a leader breaks, the next voter requests pre-votes at once. Each of the others waits for
     /// this time, and then for a random time up to this.
     public static let disconnectElectionDelayMaximum = MonotonicTime.Span.milliseconds(15)
-    /// Entries that were sent to one follower and are not acknowledged yet. One read from disk may come on top.
-    public static let maximumInflightEntries = 64
+    /// The entries in one message to a follower.
+    public static let maximumAppendEntries = 64
+    /// Messages with entries that one follower has not acknowledged yet. One read from disk may come on top. A slow
+    /// follower gets fuller messages, so it keeps up with a leader that commits without it.
+    public static let maximumInflightAppends = 64
     public static let maximumInflightBytes = 16 << 20
     /// Bytes of recent entries that a replica keeps in memory for its followers.
     public static let entryCacheBytes = 32 << 20
@@ -244,7 +247,7 @@ public enum Limits {
         precondition(confirmationInterval * 2 <= creditResendInterval)
         precondition(
             tickInterval * UInt64(maximumUncommittedEntries) > .milliseconds(2) * UInt64(cityDistance.upperBound))
-        precondition(maximumUncommittedEntries <= maximumInflightEntries)
+        precondition(maximumUncommittedEntries <= maximumInflightAppends)
         precondition(heartbeatInterval * 4 <= electionTimeoutMinimum)
         precondition(electionTimeoutMinimum < electionTimeoutMaximum)
         precondition(heartbeatInterval * 2 < minimumTimeout && minimumTimeout < electionTimeoutMinimum)

@@ -38,8 +38,7 @@ struct FollowerProgress: Sendable {
     var matchSequence: UInt64 = 0
     var next: LogIndex
     /// Messages that are sent and not acknowledged yet.
-    private var inflight = Deque<(lastIndex: LogIndex, entries: Int, bytes: Int)>()
-    var inflightEntries = 0
+    private var inflight = Deque<(lastIndex: LogIndex, bytes: Int)>()
     var inflightBytes = 0
     /// See `RaftReplica.setRoom`, and whether entries wait for more of it.
     var room = Int.max
@@ -83,7 +82,7 @@ struct FollowerProgress: Sendable {
         departBy = now
     }
 
-    var hasRoom: Bool { inflightEntries < Limits.maximumInflightEntries && inflightBytes < Limits.maximumInflightBytes }
+    var hasRoom: Bool { inflight.count < Limits.maximumInflightAppends && inflightBytes < Limits.maximumInflightBytes }
 
     /// Remembers when this heartbeat left. Read rounds send many heartbeats; only some of them are remembered.
     mutating func noteClockProbe(_ sequence: UInt64, at now: MonotonicTime, roundTrip: MonotonicTime.Span) {
@@ -113,16 +112,13 @@ struct FollowerProgress: Sendable {
     }
 
     mutating func sent(through last: LogIndex, bytes: Int) {
-        let entries = last.next - next
         next = last.next
-        inflight.append((last, entries, bytes))
-        inflightEntries += entries
+        inflight.append((last, bytes))
         inflightBytes += bytes
     }
 
     mutating func acknowledged(through index: LogIndex) {
         while let first = inflight.first, first.lastIndex <= index {
-            inflightEntries -= first.entries
             inflightBytes -= first.bytes
             inflight.removeFirst()
         }
@@ -132,7 +128,6 @@ struct FollowerProgress: Sendable {
         self.state = state
         self.next = next
         inflight.removeAll()
-        inflightEntries = 0
         inflightBytes = 0
         waitsForReply = false
     }

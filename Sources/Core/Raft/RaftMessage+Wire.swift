@@ -231,7 +231,7 @@ extension RaftMessage {
         var append = Append(
             sequence: try number(&reader, "raft sequence"), previousIndex: try index(&reader),
             previousTerm: Term(try number(&reader, "raft term")), commit: try index(&reader), probe: probe, entries: [])
-        let count = try reader.count("raft entries", atMost: Limits.maximumInflightEntries)
+        let count = try reader.count("raft entries", atMost: Limits.maximumAppendEntries)
         var headers = WireReader(try reader.raw(count * entryHeaderSize))
         append.entries.reserveCapacity(count)
         var index = append.previousIndex

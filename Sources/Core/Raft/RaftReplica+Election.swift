@@ -283,6 +283,8 @@ extension RaftReplica {
     {
         guard mayVote, leader == nil, vote == nil || vote == message.from, isUpToDate(candidacy) else {
             send(.voteReply(granted: false), to: message.from, &effects)
+            // The candidate may wait in vain for a slower voter, and try again before this replica's turn has come.
+            if vote == nil, role == .follower, !isUpToDate(candidacy) { isElecting = false }
             return overtake(candidacy)
         }
         if vote == nil {

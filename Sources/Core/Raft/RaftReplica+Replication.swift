@@ -139,19 +139,18 @@ extension RaftReplica {
                 effects.append(.loadEntries(for: replica, from: next, maxBytes: min(room, Limits.maximumEntryBytes)))
                 return
             }
-            let most = max(1, Limits.maximumInflightEntries - followers[position].inflightEntries)
-            let entries = oneMessage(of: log.entries(from: next), atMost: most, room: room)
+            let entries = oneMessage(of: log.entries(from: next), room: room)
             room -= sendAppend(position, previousTerm, entries, &effects)
         }
     }
 
     /// The first of these entries: at least one, and as many as fit into one message and into `room` bytes.
-    private func oneMessage(of entries: some Sequence<RaftEntry>, atMost most: Int, room: Int) -> [RaftEntry] {
+    private func oneMessage(of entries: some Sequence<RaftEntry>, room: Int) -> [RaftEntry] {
         var message: [RaftEntry] = []
         var bytes = 0
-        for entry in entries {
+        for entry in entries.prefix(Limits.maximumAppendEntries) {
             bytes += entry.payload.count
-            if message.count == most || (!message.isEmpty && bytes > min(room, Limits.maximumEntryBytes)) { break }
+            if !message.isEmpty, bytes > min(room, Limits.maximumEntryBytes) { break }
             message.append(entry)
         }
         return message
@@ -201,7 +200,7 @@ extension RaftReplica {
         finish(&effects)
     }
 
-    /// Sends all entries of a read from disk, even beyond `Limits.maximumInflightEntries`. A light load leaves
+    /// Sends all entries of a read from disk, even beyond `Limits.maximumInflightAppends`. A light load leaves
     /// hundreds of small entries in one read, and those that are not sent now would have to be read again. A probe is
     /// a single message. If other groups have filled the link during the read, one entry still passes.
     ///
@@ -214,7 +213,7 @@ extension RaftReplica {
         var rest = entries[...]
         var previousTerm = previousTerm
         repeat {
-            let message = oneMessage(of: rest, atMost: Limits.maximumInflightEntries, room: room - used)
+            let message = oneMessage(of: rest, room: room - used)
             used += sendAppend(position, previousTerm, message, &effects)
             previousTerm = message[message.count - 1].term
             rest.removeFirst(message.count)

@@ -135,7 +135,7 @@ extension Payments {
             for (position, other) in shard.group.comparison.others.enumerated() {
                 guard let heard = links.peer(other.node)?.heardAt else { continue }
                 if now - heard <= ShardAvailability.longestGap,
-                    shard.group.applied - other.summary.applied.index <= 2 * Limits.maximumInflightEntries
+                    shard.group.applied - other.summary.applied.index <= 2 * Limits.maximumUncommittedEntries
                 {
                     shard.group.comparison.others[position].promptAt = now
                 } else if let promptAt = other.promptAt, now - promptAt < .seconds(2) {

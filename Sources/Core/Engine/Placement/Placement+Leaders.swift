@@ -13,7 +13,7 @@ enum Handicap: Comparable {
 /// Moves leaderships to the nodes that should have them.
 extension Placement {
     /// A replica with more entries than this to apply is *behind*.
-    private static let behind = Limits.maximumInflightEntries / 2
+    private static let behind = Limits.maximumUncommittedEntries / 2
 
     /// The handicap of a node, as far as this node knows.
     func handicap(of node: NodeID) -> Handicap {

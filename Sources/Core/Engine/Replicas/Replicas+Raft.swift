@@ -131,7 +131,9 @@ extension Replicas {
         for step in groups.all.indices {
             let position = (first + step) % groups.all.count
             guard groups.all[position].isLeader, case let room = peer.room else { continue }
-            raft(of: groups.all[position]) { $0.sendEntries(to: peer.node, room: room, &$1) }
+            // With only what is left, a group with small entries would send far less in its turn than the others.
+            let share = room > 0 ? max(room, peer.outflow.limit / 2) : 0
+            raft(of: groups.all[position]) { $0.sendEntries(to: peer.node, room: share, &$1) }
             if peer.room < room { peer.nextSender = position + 1 }
         }
     }

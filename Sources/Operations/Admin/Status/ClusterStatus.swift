@@ -341,7 +341,7 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
     package func shards(behindOn node: Node) -> [ShardID] {
         guard node.state == .running else { return [] }
         let own = groups.filter { $0.leader != nil && $0.replicas.contains(node.id) }.map(\.id)
-        guard let lag = node.lag, lag <= Limits.maximumInflightEntries else { return own }
+        guard let lag = node.lag, lag <= Limits.maximumUncommittedEntries else { return own }
         return own.filter(((node.catchingUp ?? []) + fetchingRuns(node)).contains)
     }
 
