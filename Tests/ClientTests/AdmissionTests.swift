@@ -100,6 +100,18 @@ struct AdmissionTests {
         #expect(shed.count == 0 && world.core.waitingRequests == 0)
     }
 
+    @Test mutating func anOverloadOfASlowQuorumIsShed() throws {
+        lengthenTheWay(by: 390, rate: 2)
+        syncTime = 390
+        world.cluster.responseDelay = 780
+        capacity = 3
+        run(8_000, offering: [1: 6])
+        world.completions = []
+        run(2_000, offering: [1: 6])
+        #expect(!shed.isEmpty && world.completions.count - shed.count > 5_000)
+        #expect(try #require(waits.max()) < 3_000)
+    }
+
     private mutating func lengthenTheWay(by milliseconds: Int, rate: Int) {
         capacity = 100
         world.cluster.outcome = { _ in .reserved }

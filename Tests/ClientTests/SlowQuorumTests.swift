@@ -30,7 +30,6 @@ struct SlowQuorumTests {
     @Test("is not suspected again while it decides at the same pace")
     mutating func suspicion() {
         pay(1, taking: 700)
-        pay(2, taking: 700)
         let submits = world.cluster.submits
         pay(3, taking: 700)
         #expect(world.isAccepted(3) && world.cluster.submits == submits + 1)
@@ -41,9 +40,22 @@ struct SlowQuorumTests {
         pay(1, taking: 700)
         pay(2, taking: 700)
         pay(4, taking: 2)
+        world.step(200)
         let submits = world.cluster.submits
         pay(3, taking: 700)
         #expect(world.isAccepted(3) && world.cluster.submits == submits + 1)
+    }
+
+    @Test("is left as soon as any other leader after a single stall")
+    mutating func singleStall() {
+        pay(1, taking: 900)
+        world.step(200)
+        let successor = world.follower(of: 1)
+        world.cluster.nodes[leader].isPaused = true
+        world.lead(1, successor)
+        world.submit(2)
+        world.step(250)
+        #expect(world.isAccepted(2))
     }
 
     @Test("is left as soon as any other leader when its peers miss it")

@@ -86,6 +86,21 @@ struct FullLinkTests {
         cluster.expect(scenario.client.decisions[request] != nil, within: 5_000)
     }
 
+    @Test("a node that catches up with many changes of the directory does not announce each of them")
+    func changesOfTheDirectory() throws {
+        let node = try #require(cluster.machines.first { $0.node != cluster.leader(of: .directory) }).node
+        cluster.kill(node)
+        for cap in 1...UInt64(200) { scenario.change([.participant(bank(12, netDebitCap: cap))]) }
+        cluster.slow(node, Pace(bytesPerSecond: 20_000))
+        cluster.start(node)
+        var unsent = 0
+        for _ in 0..<100 {
+            cluster.run(milliseconds: 20)
+            unsent = max(unsent, cluster.paces.keys.filter { $0[0] == node }.map(cluster.unsentBytes).max() ?? 0)
+        }
+        #expect(cluster.directoryReached(212) && unsent < 15_000, "\(unsent)")
+    }
+
     @Test("nodes connect over links that take two seconds, and their shard counts as able to decide")
     mutating func longLinks() {
         slowAll(Pace(milliseconds: 2_000))
@@ -183,7 +198,9 @@ struct FullLinkTests {
         let (from, to) = (try #require(cluster.leader(of: source)), try #require(cluster.leader(of: destination)))
         try #require(from != to)
         cluster.connect(scenario.client, to: from)
-        for machine in cluster.machines { cluster.slow(machine.node, Pace(bytesPerSecond: 50_000)) }
+        for machine in cluster.machines { cluster.slow(machine.node, Pace(bytesPerSecond: 75_000)) }
+        // The shard commits with its other follower, so entries always wait for this link.
+        cluster.slow(from, to: [to], Pace(bytesPerSecond: 50_000))
         var confirmed: [UInt64] = []
         for step in 0..<UInt64(320) {
             _ = scenario.submit((1...50).map { scenario.payment(step * 50 + $0, from: 0, to: creditor, amount: 1) })

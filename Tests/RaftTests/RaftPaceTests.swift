@@ -36,6 +36,11 @@ private final class SlowGroup {
         Span(nanoseconds: elapsed.nanoseconds - (writtenAt[replica] ?? elapsed).nanoseconds)
     }
 
+    /// A sync of a minute or more stands for a stall, which is the first slow sync of its disk.
+    private func longestSync(_ replica: ReplicaID) -> Span {
+        syncTimes[replica.node.rawValue].flatMap { $0 < .seconds(60) ? $0 : nil } ?? .zero
+    }
+
     /// Returns whether the condition came true within the time.
     @discardableResult
     func run(_ span: Span, until condition: () -> Bool = { false }) -> Bool {
@@ -51,7 +56,7 @@ private final class SlowGroup {
             let paces = running.filter { areLinked(me, $0) }.map { peer in
                 PeerPace(
                     node: peer.node, roundTrip: delay(me) + delay(peer), syncAge: syncAge(peer),
-                    longestSync: syncTimes[peer.node.rawValue] ?? .zero, mayVote: group[peer.node.rawValue].mayVote,
+                    longestSync: longestSync(peer), mayVote: group[peer.node.rawValue].mayVote,
                     links: running.filter { areLinked(peer, $0) }.map(\.node))
             }
             let age = syncAge(me)
@@ -108,20 +113,18 @@ struct RaftPaceTests {
         #expect(campaigns)
     }
 
-    @Test("a distant replica with the newest log wins, although a candidate waits for a stalled voter again and again")
-    func newestLogIsDistant() {
-        for seed in UInt64(1)...20 {
-            let slow = SlowGroup(RaftOperationTests.busy(seed: seed))
-            slow.group.propose(1, "only node 1 has this")
-            slow.group.sync(replica(1))
-            slow.group.network.removeAll()
-            slow.group.crash(replica(1))
-            slow.group.restart(replica(1))
-            slow.delays = [1: .milliseconds(800)]
-            slow.syncTimes[2] = .seconds(60)
-            let isElected = slow.run(.seconds(8)) { slow.hasReadyLeader }
-            #expect(isElected, "seed \(seed)")
-        }
+    @Test("a replica that refuses an older log does not wait for the end of that slow election")
+    func olderCandidate() {
+        let slow = SlowGroup(RaftOperationTests.busy())
+        slow.delays[2] = .seconds(1)
+        slow.group.crash(replica(1))
+        slow.group.act(replica(3)) { $0.peerLost(NodeID(1), now: $1, &$2) }
+        let candidacy = RaftMessage.Candidacy(lastIndex: LogIndex(1), lastTerm: Term(1), transfer: false)
+        slow.group.deliver(
+            RaftMessage(
+                group: slow.group[3].group, from: replica(2), to: replica(3), term: Term(2), body: .vote(candidacy)))
+        let campaigns = slow.run(.milliseconds(100)) { slow.group[3].role == .preCandidate }
+        #expect(campaigns)
     }
 
     @Test("a replica that asks for pre-votes again and again, and never wins, holds up no slow election")
@@ -155,11 +158,14 @@ struct RaftPaceTests {
     func recoveringVoter() {
         let slow = SlowGroup(RaftOperationTests.busy())
         slow.syncTimes[2] = .seconds(1)
+        slow.group.propose(1, "only node 1 has this, so only it can win")
+        slow.group.sync(replica(1))
+        slow.group.network.removeAll()
         for node in [1, 3] as [UInt32] { slow.group.crash(replica(node)) }
         slow.group.restart(replica(1))
         slow.group.restart(replica(3), fence: .noVote)
         let isElected = slow.run(.seconds(6)) { slow.hasReadyLeader }
-        #expect(isElected)
+        #expect(isElected && slow.group[1].term == Term(2), "the first election must succeed")
     }
 
     @Test("a quorum that returns after a long time elects a leader as soon as ever", arguments: UInt64(1)...10)
@@ -201,6 +207,27 @@ struct RaftPaceTests {
         slow.syncTimes[voters == 3 ? 1 : 3] = .seconds(3_600)
         slow.group.propose(1, "x")
         let hasMoved = slow.run(.seconds(2)) { slow.group.leader == replica(2) && slow.hasReadyLeader }
+        #expect(hasMoved)
+    }
+
+    @Test("two quick nodes that each reach one slow voter do not hand the shard back and forth")
+    func slowQuorumsBeyondReach() {
+        let slow = SlowGroup(RaftOperationTests.busy(5))
+        slow.group.crash(replica(3))
+        slow.syncTimes = [4: .milliseconds(1_500), 5: .milliseconds(1_500)]
+        slow.cuts = [[1, 5], [2, 4]]
+        slow.group.propose(1, "x")
+        slow.run(.seconds(10))
+        #expect(slow.hasReadyLeader && slow.group[1].term == Term(1))
+    }
+
+    @Test("a leader with a slow disk gives way only to a follower that can lead")
+    func unfitSuccessor() {
+        let slow = SlowGroup(RaftOperationTests.busy())
+        slow.group.act(replica(1)) { raft, _, _ in raft.noteLostState(at: replica(2)) }
+        slow.syncTimes[1] = .seconds(2)
+        slow.group.propose(1, "x")
+        let hasMoved = slow.run(.seconds(1)) { slow.group.leader == replica(3) }
         #expect(hasMoved)
     }
 

@@ -123,7 +123,7 @@ struct Admission {
             replyBase = base
             window = max(window, rate * (Span(nanoseconds: replyBase + responseBase) + Self.target).milliseconds)
         }
-        // A slow quorum decides in bursts. Without any queue, a record waits for up to three of them: for the two write
+        // A slow quorum decides in bursts. Without any queue, a record waits for up to three of them: for the write
         // batches that the log has in flight, and for its own. One more is the margin.
         let bursts = isInBurst ? 4 * burst.pause : 0
         var base = replyBase + bursts
@@ -132,7 +132,7 @@ struct Admission {
             // If the leader replies promptly, a lasting response delay comes from the banks, and not from a queue.
             let isPrompt = measured < base + Self.target.nanoseconds / 4
             if isPrompt || response < responseBase { responseBase = (7 * responseBase + response) / 8 }
-            base = base + responseBase + bursts
+            base = base + max(responseBase, bursts)
             measured = measured + response
         }
         let target = isOverloaded(now) ? Self.overloadTarget : Self.target

@@ -35,7 +35,8 @@ extension ClientCore {
             nodes[node].distance = min(nodes[node].distance, connections[index].roundTrip)
         case .ready, .draining:
             guard connections[index].inflight > 0 || connections[index].isSuspect else { break }
-            nodes[connections[index].node].pauses.add(now - connections[index].lastProgress, now: now)
+            let pause = now - connections[index].lastProgress
+            nodes[connections[index].node].pauses.add(pause, silence: configuration.silence, now: now)
         }
         connections[index].lastProgress = now
         connections[index].isSuspect = false

@@ -93,7 +93,9 @@ extension ClientCore {
                     continue
                 }
                 let node = connections[index].node
-                let pause = nodes[node].isMissed ? .zero : nodes[node].pauses.usual(now)
+                let began = connections[index].lastProgress
+                let expected = nodes[node].pauses.expected(since: began, silence: configuration.silence, now: now)
+                let pause = nodes[node].isMissed ? .zero : expected
                 let timeout = max(configuration.silence + nodes[node].distance, pause * 2)
                 // Only the quorum may be slow. Its replies would be lost with the connection, again and again.
                 if silent * 2 > configuration.giveUpSilent,

@@ -141,7 +141,9 @@ public enum Limits {
     /// Messages with entries that one follower has not acknowledged yet. One read from disk may come on top. A slow
     /// follower gets fuller messages, so it keeps up with a leader that commits without it.
     public static let maximumInflightAppends = 64
-    public static let maximumInflightBytes = 16 << 20
+    /// The bytes in those messages: as many as a leader can have uncommitted. On a follower with a slow disk, the votes
+    /// of all shards wait behind them.
+    public static let maximumInflightBytes = 3 * maximumEntryBytes
     /// Bytes of recent entries that a replica keeps in memory for its followers.
     public static let entryCacheBytes = 32 << 20
     /// A leader closes no further entry while this many of its entries are uncommitted. With an entry in every tick,

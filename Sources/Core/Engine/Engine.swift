@@ -74,12 +74,15 @@ package final class Engine: NodePart {
     /// Goes entry by entry, because a replica keeps only the decisions of its last entry.
     private func applyAndReply(_ group: Group, loaded: [RaftEntry] = []) {
         var turn = ApplyTurn(group: group, loaded: loaded[...])
+        var hasDirectoryChanged = false
         while let applied = replicas.applyNext(&turn) {
             payments.entryApplied(applied, of: group)
             guard group.shard.isDirectory else { continue }
             placement.directoryApplied(applied)
-            if applied.entry.kind == .data { heartbeats.broadcast() }
+            if applied.entry.kind == .data { hasDirectoryChanged = true }
         }
+        // A start may apply thousands of entries. A heartbeat for each of them would fill a narrow link for minutes.
+        if hasDirectoryChanged { heartbeats.broadcast() }
         payments.queries.serve(group)
     }
 

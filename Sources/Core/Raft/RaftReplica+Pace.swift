@@ -92,12 +92,11 @@ extension RaftReplica {
     var hasSlowDisk: Bool { syncAge > Limits.leaderSyncWarning }
 
     /// The follower that should lead instead of this leader, because disks have held it up for at least `time`, and
-    /// that follower has a far faster quorum. A voter that only the follower reaches counts as fast. If it is not, the
-    /// follower will know, and stay.
+    /// that follower has a far faster quorum. A voter that only the follower reaches counts as fast.
     func betterLeader(after time: MonotonicTime.Span) -> ReplicaID? {
         let voters = memberships.current.voters
         // A leader that reaches all voters already has the fastest quorum, so only its own disk can be the cause.
-        let wait = paces.count + 1 < voters.count ? max(syncAge, fastestQuorum(by: \.syncAge) ?? .zero) : syncAge
+        let wait = paces.count + 1 < voters.count ? max(syncAge, stallOfFollowers) : syncAge
         guard wait >= time else { return nil }
         let fast = followers.filter { follower in
             guard let pace = paces.first(where: { $0.node == follower.replica.node }) else { return false }
@@ -110,7 +109,15 @@ extension RaftReplica {
             let links = pace(of: follower.replica).links
             return known + unreached.count { links.contains($0.node) } >= memberships.current.quorum
         }
-        return better.max { $0.match < $1.match }?.replica
+        return better.filter(maySucceed).max { $0.match < $1.match }?.replica
+    }
+
+    /// How long the disks of its followers have held this leader up, if that is far longer than their recent syncs
+    /// took. Otherwise the quorum works, and the leader stays. The voters that it does not reach may be just as slow,
+    /// and two leaders would hand the shard back and forth before either has committed.
+    private var stallOfFollowers: MonotonicTime.Span {
+        let wait = min(fastestQuorum(by: \.syncAge) ?? .zero, now - leaderSince)
+        return wait > (fastestQuorum(by: \.longestSync) ?? .zero) * Self.betterFactor ? wait : .zero
     }
 
     // MARK: - Full links

@@ -1,7 +1,8 @@
 import SuanpanClearingModel
 
-// A leader can transfer its leadership (Raft thesis §3.10). It does so by itself if its disk is slow and a better quorum
-// exists, if it cannot read its log, or if its clock does not agree with its voters' clocks (RaftReplica+Clocks.swift).
+// A leader can transfer its leadership (Raft thesis §3.10). It does so by itself if it waits for a disk and a better
+// quorum exists (RaftReplica+Pace.swift), if it cannot read its log, or if its clock does not agree with its voters'
+// clocks (RaftReplica+Clocks.swift).
 
 /// A running transfer of leadership. The leader accepts no proposals until the target leads or the deadline passes.
 struct Transfer: Sendable {
@@ -57,17 +58,18 @@ extension RaftReplica {
         return memberships.current.voters.first { $0.node == preferred }
     }
 
-    /// The voter with most of the log, among those that reply, are not recovering, and have a state and a suitable
-    /// clock.
+    /// The follower with most of the log, among those that may succeed this leader.
     private func transferTarget(_ wanted: ReplicaID?) -> ReplicaID? {
-        let suitable = followers.filter { follower in
-            guard memberships.current.isVoter(follower.replica), wanted == nil || wanted == follower.replica,
-                follower.state == .probe || follower.state == .replicate, !follower.isRecovering,
-                follower.stateWantedAt.map({ now - $0 >= .seconds(3) }) ?? true
-            else { return false }
-            return isResponsive(follower) && hasFitClock(follower)
-        }
+        let suitable = followers.filter { (wanted == nil || wanted == $0.replica) && maySucceed($0) }
         return suitable.max { $0.match < $1.match }?.replica
+    }
+
+    /// Whether a follower is a voter that replies, is not recovering, and has a state and a suitable clock.
+    func maySucceed(_ follower: FollowerProgress) -> Bool {
+        guard memberships.current.isVoter(follower.replica), follower.state == .probe || follower.state == .replicate,
+            !follower.isRecovering, follower.stateWantedAt.map({ now - $0 >= .seconds(3) }) ?? true
+        else { return false }
+        return isResponsive(follower) && hasFitClock(follower)
     }
 
     /// Sends TimeoutNow, so that the target campaigns, as soon as it has the whole log.

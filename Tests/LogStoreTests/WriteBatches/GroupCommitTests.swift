@@ -16,11 +16,11 @@ import Testing
 
     /// Appends an entry, and ends the loop iteration.
     @discardableResult
-    private func append(bytes: Int) -> LogSequence {
+    private func append(bytes: Int, isDiskSlow: Bool = false) -> LogSequence {
         let entry = RaftEntry(
             index: harness.log.lastIndex(of: one).next, term: Term(1), kind: .data,
             payload: Slab([UInt8](repeating: 7, count: bytes)))
-        defer { harness.log.flush(&harness.ops) }
+        defer { harness.log.flush(isDiskSlow: isDiskSlow, &harness.ops) }
         return harness.log.append([entry], shard: one)
     }
 
@@ -36,6 +36,14 @@ import Testing
         #expect(requestedSyncs == 1)
         while harness.step() {}
         #expect(harness.log.syncedThrough == last)
+    }
+
+    @Test func onASlowDiskOnlyAFullBatchBecomesASecondOne() {
+        append(bytes: 100, isDiskSlow: true)
+        append(bytes: 10 << 10, isDiskSlow: true)
+        #expect(requestedSyncs == 1)
+        for _ in 0..<harness.log.options.batchBytes >> 10 { append(bytes: 1 << 10, isDiskSlow: true) }
+        #expect(requestedSyncs == 2)
     }
 
     @Test func manyBytesBecomeASecondBatchButNeverAThird() {

@@ -22,8 +22,10 @@ struct PendingPersists {
         waiting.first.map { now - $0.at } ?? MonotonicTime.Span(nanoseconds: 0)
     }
 
-    /// The longest wait of the writes that have lately become durable.
-    func longestWait(now: MonotonicTime) -> MonotonicTime.Span { now - longest.at < Self.memory ? longest.wait : .zero }
+    /// The longest wait of the writes that have lately become durable. It is not forgotten during the next sync.
+    func longestWait(now: MonotonicTime) -> MonotonicTime.Span {
+        (waiting.first?.at ?? now) - longest.at < Self.memory ? longest.wait : .zero
+    }
 
     /// The log is durable up to `logSequence`. Notes in each group which of its writes are durable.
     mutating func release(through logSequence: LogSequence, now: MonotonicTime) {

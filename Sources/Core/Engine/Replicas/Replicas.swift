@@ -122,7 +122,9 @@ final class Replicas: NodePart {
     }
 
     /// Hands everything that this loop iteration has appended to the disk, as one write.
-    func flushLog() { log.flush(&context.effects.disk) }
+    func flushLog() {
+        log.flush(isDiskSlow: persists.age(now: now) > Limits.heartbeatInterval * 2, &context.effects.disk)
+    }
 
     // MARK: Who has what
 

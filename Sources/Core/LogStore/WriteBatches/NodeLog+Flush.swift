@@ -9,9 +9,12 @@ extension NodeLog {
     ///
     /// Call this at the end of every iteration of the event loop. Then all records of the loop iteration share one
     /// sync. Records that had to wait for the disk share this sync too.
-    package mutating func flush(_ ops: inout [DiskOperation]) {
+    ///
+    /// - Parameter isDiskSlow: whether a sync takes far longer than a loop iteration. Then only a full batch is queued
+    ///   behind another one. A smaller one would save the disk little time, and later records would wait for its sync.
+    package mutating func flush(isDiskSlow: Bool = false, _ ops: inout [DiskOperation]) {
         defer { disk.drain(to: &ops) }
-        if batches.isEmpty || staged.bytes >= options.secondBatchBytes { flush() }
+        if batches.isEmpty || staged.bytes >= (isDiskSlow ? options.batchBytes : options.secondBatchBytes) { flush() }
     }
 
     mutating func flush() {
