@@ -15,6 +15,7 @@ private final class SlowGroup {
     private(set) var elapsed = Span.zero
     private var underWay: [(due: Span, message: RaftMessage)] = []
     private var writtenAt: [ReplicaID: Span] = [:]
+    private var lastSyncs: [ReplicaID: Span] = [:]
 
     init(_ group: ReplicaGroup) {
         self.group = group
@@ -36,10 +37,7 @@ private final class SlowGroup {
         Span(nanoseconds: elapsed.nanoseconds - (writtenAt[replica] ?? elapsed).nanoseconds)
     }
 
-    /// A sync of a minute or more stands for a stall, which is the first slow sync of its disk.
-    private func longestSync(_ replica: ReplicaID) -> Span {
-        syncTimes[replica.node.rawValue].flatMap { $0 < .seconds(60) ? $0 : nil } ?? .zero
-    }
+    private func longestSync(_ replica: ReplicaID) -> Span { lastSyncs[replica] ?? .zero }
 
     /// Returns whether the condition came true within the time.
     @discardableResult
@@ -57,7 +55,9 @@ private final class SlowGroup {
                 PeerPace(
                     node: peer.node, roundTrip: delay(me) + delay(peer), syncAge: syncAge(peer),
                     longestSync: longestSync(peer), mayVote: group[peer.node.rawValue].mayVote,
-                    links: running.filter { areLinked(peer, $0) }.map(\.node))
+                    links: running.filter { areLinked(peer, $0) }.map {
+                        PeerPace.Link(node: $0.node, time: delay(peer) + delay($0) + max(syncAge($0), longestSync($0)))
+                    })
             }
             let age = syncAge(me)
             group.act(me) {
@@ -71,6 +71,7 @@ private final class SlowGroup {
         underWay.removeAll { $0.due <= elapsed }
         for (_, message) in arrived where areLinked(message.from, message.to) { group.deliver(message) }
         for me in running where syncAge(me) >= syncTimes[me.node.rawValue] ?? .zero {
+            if writtenAt[me] != nil { lastSyncs[me] = syncAge(me) }
             writtenAt[me] = nil
             group.sync(me)
         }
@@ -211,14 +212,31 @@ struct RaftPaceTests {
     }
 
     @Test("two quick nodes that each reach one slow voter do not hand the shard back and forth")
-    func slowQuorumsBeyondReach() {
+    func slowQuorumsBeyondReach() throws {
         let slow = SlowGroup(RaftOperationTests.busy(5))
         slow.group.crash(replica(3))
         slow.syncTimes = [4: .milliseconds(1_500), 5: .milliseconds(1_500)]
         slow.cuts = [[1, 5], [2, 4]]
         slow.group.propose(1, "x")
         slow.run(.seconds(10))
-        #expect(slow.hasReadyLeader && slow.group[1].term == Term(1))
+        let leader = try #require(slow.group.leader)
+        let term = slow.group[leader].term
+        for _ in 0..<10 {
+            slow.group.propose(leader.node.rawValue, "y")
+            slow.run(.seconds(1))
+        }
+        #expect(slow.hasReadyLeader && slow.group[leader].term == term && term <= Term(2))
+    }
+
+    @Test("a leader with a slow disk stays, if the voter that only its follower reaches is far away")
+    func slowVoterBeyondReach() {
+        let slow = SlowGroup(RaftOperationTests.busy())
+        slow.cuts = [[1, 3]]
+        slow.delays[3] = .seconds(2)
+        slow.syncTimes[1] = .seconds(2)
+        slow.group.propose(1, "x")
+        slow.run(.seconds(5))
+        #expect(slow.group.leader == replica(1))
     }
 
     @Test("a leader with a slow disk gives way only to a follower that can lead")
@@ -260,6 +278,7 @@ struct RaftPaceTests {
         let slow = SlowGroup(RaftOperationTests.busy())
         slow.delays = [1: .milliseconds(300), 2: .milliseconds(300), 3: .milliseconds(300)]
         slow.syncTimes = [1: .seconds(1), 2: .seconds(1), 3: .seconds(1)]
+        slow.group.propose(1, "shows how slow the disks are")
         slow.run(.seconds(3))
         slow.group.propose(1, "x")
         #expect(slow.group.transfer(1, to: 2) == .started(replica(2)))
@@ -293,6 +312,8 @@ struct RaftPaceTests {
     func transferToTheDead() {
         let slow = SlowGroup(RaftOperationTests.busy())
         slow.syncTimes[2] = .seconds(3)
+        slow.group.propose(1, "shows how slow the disk is")
+        slow.run(.seconds(4))
         slow.group.propose(1, "x")
         slow.run(.milliseconds(100))
         #expect(slow.group.transfer(1, to: 2) == .started(replica(2)))

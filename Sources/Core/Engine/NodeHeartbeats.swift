@@ -1,5 +1,6 @@
 import SuanpanClearingModel
 import SuanpanLedger
+import SuanpanRaft
 
 /// Writes this node's `NodeHeartbeat` from the state of its owners, and hands the heartbeats of peers to the owners.
 final class NodeHeartbeats: NodePart {
@@ -47,7 +48,8 @@ final class NodeHeartbeats: NodePart {
                     canDecide: $0.clearing.map(payments.canDecide) ?? false,
                     hasRules: $0.isReady && now < $0.clearing?.rules.paysUntil ?? now)
             },
-            hashes: replicas.groups.all.flatMap(\.stateHashes), links: links.peers.filter(\.isConnected).map(\.node),
+            hashes: replicas.groups.all.flatMap(\.stateHashes),
+            links: links.peers.filter(\.isConnected).map { .init(node: $0.node, time: $0.delay + $0.syncTime) },
             lackingRuns: replicas.groups.clearing
                 .filter { $0.missingRunRecords > 0 || $0.areMemtablesBehind || $0.group.lacksState }.map(\.shard),
             summaries: phase == .starting ? [] : replicas.groups.all.compactMap(replicas.summary),

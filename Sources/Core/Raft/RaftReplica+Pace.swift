@@ -6,6 +6,18 @@ import SuanpanClearingModel
 
 /// How slow the link to another replica is, and its disk.
 package struct PeerPace: Hashable, Sendable {
+    /// A connection of that replica's node.
+    package struct Link: Hashable, Sendable {
+        package var node: NodeID
+        /// The round trip, plus the wait that a write must expect at the other end.
+        package var time: MonotonicTime.Span
+
+        package init(node: NodeID, time: MonotonicTime.Span) {
+            self.node = node
+            self.time = time
+        }
+    }
+
     package var node: NodeID
     /// Includes the queues in both directions. Silence does not make it longer.
     package var roundTrip: MonotonicTime.Span
@@ -15,12 +27,11 @@ package struct PeerPace: Hashable, Sendable {
     package var longestSync: MonotonicTime.Span
     /// False while the replica is recovering or halted.
     package var mayVote: Bool
-    /// The nodes that its node is connected to.
-    package var links: [NodeID]
+    package var links: [Link]
 
     package init(
         node: NodeID, roundTrip: MonotonicTime.Span = .zero, syncAge: MonotonicTime.Span = .zero,
-        longestSync: MonotonicTime.Span = .zero, mayVote: Bool = true, links: [NodeID] = []
+        longestSync: MonotonicTime.Span = .zero, mayVote: Bool = true, links: [Link] = []
     ) {
         self.node = node
         self.roundTrip = roundTrip
@@ -58,8 +69,12 @@ extension RaftReplica {
     /// How much longer than usual this replica waits for the next step of an election: twice what its fastest quorum
     /// needs for a round trip and a sync. A write that waits makes this grow faster than time passes. So no election is
     /// given up while the only quorum still writes a vote.
+    ///
+    /// A follower may not reach the voters that the candidate waits for. So it goes by the recent syncs of its own
+    /// quorum too, and does not end that election for one that would be just as slow.
     var electionDelay: MonotonicTime.Span {
-        guard let others = fastestQuorum(by: { $0.roundTrip + $0.syncAge }) else { return .zero }
+        let others = fastestQuorum { $0.roundTrip + (role == .follower ? $0.syncTime : $0.syncAge) }
+        guard let others else { return .zero }
         let pace = max(others, syncAge)
         return pace < Self.quickPace ? .zero : pace * 2
     }
@@ -92,7 +107,7 @@ extension RaftReplica {
     var hasSlowDisk: Bool { syncAge > Limits.leaderSyncWarning }
 
     /// The follower that should lead instead of this leader, because disks have held it up for at least `time`, and
-    /// that follower has a far faster quorum. A voter that only the follower reaches counts as fast.
+    /// that follower has a far faster quorum. It may have voters that only the follower reaches.
     func betterLeader(after time: MonotonicTime.Span) -> ReplicaID? {
         let voters = memberships.current.voters
         // A leader that reaches all voters already has the fastest quorum, so only its own disk can be the cause.
@@ -106,15 +121,15 @@ extension RaftReplica {
         let known = fast.count + (voters.contains(me) && syncAge * Self.betterFactor < wait ? 1 : 0)
         let unreached = voters.filter { voter in voter != me && !paces.contains { $0.node == voter.node } }
         let better = fast.filter { follower in
-            let links = pace(of: follower.replica).links
+            let links = pace(of: follower.replica).links.filter { $0.time * Self.betterFactor < wait }.map(\.node)
             return known + unreached.count { links.contains($0.node) } >= memberships.current.quorum
         }
         return better.filter(maySucceed).max { $0.match < $1.match }?.replica
     }
 
     /// How long the disks of its followers have held this leader up, if that is far longer than their recent syncs
-    /// took. Otherwise the quorum works, and the leader stays. The voters that it does not reach may be just as slow,
-    /// and two leaders would hand the shard back and forth before either has committed.
+    /// took. Otherwise the quorum works, and the leader stays. The voters that it does not reach have nothing to write,
+    /// so they may only seem fast. Two leaders would then hand the shard back and forth before either has committed.
     private var stallOfFollowers: MonotonicTime.Span {
         let wait = min(fastestQuorum(by: \.syncAge) ?? .zero, now - leaderSince)
         return wait > (fastestQuorum(by: \.longestSync) ?? .zero) * Self.betterFactor ? wait : .zero

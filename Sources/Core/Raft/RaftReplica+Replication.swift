@@ -17,7 +17,7 @@ extension RaftReplica {
         transfer = nil
         clock = .unknown
         clockSeen = (now, wall)
-        preferredStableSince = nil
+        preferredStable = nil
         followers = []
         membershipChanged()
         announce(&effects)

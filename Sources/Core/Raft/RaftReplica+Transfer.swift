@@ -44,10 +44,8 @@ extension RaftReplica {
     /// `Limits.preferredLeaderStable`, unless its disk is slow or its clock differs. The caller decides when to
     /// transfer, and how many shards at once.
     package var wantsPreferredTransfer: ReplicaID? {
-        guard role == .leader, transfer == nil, let since = preferredStableSince,
+        guard role == .leader, transfer == nil, let since = preferredStable?.since,
             now - since >= Limits.preferredLeaderStable, let voter = preferredVoter,
-            // The wait for one disk varies twofold, and the shard must not leave it again at once.
-            pace(of: voter).syncTime * 2 <= Limits.leaderSyncWarning,
             follower(voter).flatMap({ followers[$0].clock })?.aheadMicros.magnitude ?? 0 <= Limits.clockTolerance
         else { return nil }
         return voter
@@ -89,7 +87,7 @@ extension RaftReplica {
             RareEvent.transferFailed.happened()
             transfer = nil
         }
-        notePreferred()
+        notePreferred(&effects)
         guard transfer == nil, now >= nextForcedTransfer else { return }
         let mustLeave = clockUnfit || unreadableFor >= Limits.leaderSyncWarning
         let better = mustLeave ? nil : betterLeader(after: Limits.leaderSyncWarning)
@@ -98,13 +96,20 @@ extension RaftReplica {
         transferLeadership(to: better, now: now, &effects)
     }
 
-    private mutating func notePreferred() {
-        guard let voter = preferredVoter, let position = follower(voter) else { return preferredStableSince = nil }
-        let follower = followers[position]
-        let isStable =
-            follower.state == .replicate && isResponsive(follower)
-            && log.lastIndex - follower.match <= Limits.maximumUncommittedEntries
-        if !isStable { preferredStableSince = nil } else if preferredStableSince == nil { preferredStableSince = now }
+    private mutating func notePreferred(_ effects: inout [RaftEffect]) {
+        guard let voter = preferredVoter, let follower = follower(voter).map({ followers[$0] }),
+            follower.state == .replicate, isResponsive(follower),
+            log.lastIndex - follower.match <= Limits.maximumUncommittedEntries
+        else { return preferredStable = nil }
+        guard let (since, isProbed) = preferredStable else { return preferredStable = (now, false) }
+        if isProbed {
+            // The wait for one disk varies twofold, and the shard must not leave it again at once.
+            if pace(of: voter).syncTime * 2 > Limits.leaderSyncWarning { preferredStable = nil }
+        } else if now + Limits.leaderSyncFailure >= since + Limits.preferredLeaderStable, transfer == nil {
+            // Only a write shows how slow a disk is, and the shard may be idle.
+            preferredStable?.isProbed = true
+            if commit == log.lastIndex { proposeEmptyEntry(&effects) }
+        }
     }
 
     /// The leader transfers leadership to this replica, so this replica campaigns at once, although a leader is live.

@@ -131,7 +131,8 @@ package struct RaftReplica: Sendable {
     var broadcastCommitIndex = LogIndex.zero
     var transfer: Transfer?
     var nextForcedTransfer: MonotonicTime
-    var preferredStableSince: MonotonicTime?
+    /// Since when the preferred voter is up to date, and whether it has got an entry that shows its disk's pace.
+    var preferredStable: (since: MonotonicTime, isProbed: Bool)?
     var reads = ReadRounds()
     var clock = LeaderClock.unknown
     /// Both clocks at the last input that contained them. Used while this replica leads.

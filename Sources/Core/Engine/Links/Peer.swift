@@ -79,6 +79,9 @@ final class Peer {
         connection.map { roundTrip.current(now: $0.heardAt) ?? $0.heardAt - $0.openedAt } ?? .zero
     }
 
+    /// The wait that a write must expect on the peer's disk.
+    var syncTime: MonotonicTime.Span { heartbeat.map { max($0.syncAge, $0.longestSync) } ?? .zero }
+
     /// How many more bytes may be written to the link; see `Outflow`.
     var room: Int { outflow.room(at: position) }
 

@@ -1,5 +1,6 @@
 import SuanpanClearingModel
 import SuanpanLogStore
+import SuanpanRaft
 import SuanpanWire
 
 /// A hash of a group's state after an entry.
@@ -67,7 +68,7 @@ struct NodeHeartbeat: WireStruct, Equatable {
     var leads: [Leadership]
     var hashes: [StateHash]
     /// The nodes that the sender is connected to.
-    var links: [NodeID] = []
+    var links: [PeerPace.Link] = []
     /// The accounts that the sender keeps sending to the receiver: see `Redirects`.
     var redirected: [ParticipantID] = []
     /// The shards whose replicas on the sender lack sorted runs.
@@ -95,7 +96,7 @@ struct NodeHeartbeat: WireStruct, Equatable {
         try coder.span(&longestSync)
         try coder.list(&leads, countAs: UInt16.self, "leaderships", atMost: Int(UInt16.max))
         try coder.list(&hashes, countAs: UInt16.self, "state hashes", atMost: Int(UInt16.max))
-        try coder.ids(&links, countAs: UInt16.self, "links", atMost: Limits.maximumNodes)
+        try coder.list(&links, countAs: UInt16.self, "links", atMost: Limits.maximumNodes)
         try coder.ids(&redirected, countAs: UInt16.self, "redirected accounts", atMost: Redirects.most)
         try coder.field(&isUnreached, "flag of clients that are cut off")
         try coder.field(&isUntried, "flag of a node without clients")
@@ -105,6 +106,17 @@ struct NodeHeartbeat: WireStruct, Equatable {
         try coder.list(&summaries, countAs: UInt16.self, "summaries", atMost: Limits.maximumShards + 1)
         try coder.list(&disputes, countAs: UInt16.self, "disputes", atMost: Int(UInt16.max))
         try coder.list(&forks, countAs: UInt16.self, "forks", atMost: Limits.maximumShards + 1)
+    }
+
+    func hasLink(to node: NodeID) -> Bool { links.contains { $0.node == node } }
+}
+
+extension PeerPace.Link: WireStruct {
+    package static var blank: Self { Self(node: NodeID(1), time: .zero) }
+
+    package mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
+        try coder.field(&node)
+        try coder.span(&time)
     }
 }
 

@@ -50,7 +50,7 @@ final class CreditRouter: NodePart {
             !isGood(peer) && (peer === leader || context.map.wanted(shard).contains(peer.node))
         }
         let relays = links.peers.filter { relay in
-            isGood(relay) && hidden.contains { relay.heartbeat?.links.contains($0.node) == true }
+            isGood(relay) && hidden.contains { relay.heartbeat?.hasLink(to: $0.node) == true }
         }
         guard !relays.isEmpty else { return lead?.commit != nil && send(message, to: leader) }
         return send(message, to: relays[Int(way % UInt64(relays.count))])

@@ -23,7 +23,7 @@ extension Placement {
 
     func sendReports() {
         for peer in links.peers
-        where peer.isConnected || links.peers.contains(where: { $0.heartbeat?.links.contains(peer.node) ?? false }) {
+        where peer.isConnected || links.peers.contains(where: { $0.heartbeat?.hasLink(to: peer.node) ?? false }) {
             peer.aliveAt = now
         }
         for shard in replicas.groups.clearing { shard.load.note(shard.ledger.nextOrdinal, now: now) }

@@ -47,7 +47,7 @@ extension Engine {
     /// nodes that have both moved may know only each other's old address. They are no quorum if the third one stops.
     private var unmetMembers: [Peer] {
         links.peers.filter { peer in
-            peer.heardAt == nil && links.peers.contains { $0.heartbeat?.links.contains(peer.node) ?? false }
+            peer.heardAt == nil && links.peers.contains { $0.heartbeat?.hasLink(to: peer.node) ?? false }
                 && replicas.groups.all.contains { $0.memberNodes.contains(peer.node) }
         }
     }

@@ -23,7 +23,7 @@ struct MajorityCommits: Invariant {
         /// The leader of that term, if it still leads, and the node that the map prefers.
         var leader: NodeID?
         var preferred: NodeID?
-        /// Whether the shard's replicas move, or some client cannot reach a node.
+        /// Whether the shard's replicas move, or some client cannot reach a node within two seconds.
         var mayMove: Bool
         /// Whether a link between its replicas has a limited bandwidth.
         var hasNarrowLink: Bool

@@ -17,6 +17,12 @@ extension World {
         var pace: UInt64
         /// Of their narrowest link, in bytes per second.
         var bandwidth: UInt64?
+
+        func joined(with other: Majority) -> Majority {
+            Majority(
+                voters: voters + other.voters, pace: max(pace, other.pace),
+                bandwidth: [bandwidth, other.bandwidth].compactMap { $0 }.min())
+        }
     }
 
     /// The requests of all payers in a second.
@@ -40,10 +46,10 @@ extension World {
         judge(atLeastUntil: now + 7_000_000, thenFor: parameters.draws.pick("lasting time", [5, 5, 15]) * 1_000_000)
         guard violation == nil else { return false }
         trace.add(.phase, at: now, node: 0, 0, "the lasting faults end")
-        // A sync that has begun still takes its time.
-        let lastSync = machines.map(\.logSyncDelay).max() ?? 0
+        // A sync or an iteration that has begun still takes its time.
+        let rest = machines.map { max($0.logSyncDelay, max($0.work.endsAt, now) - now) }.max() ?? 0
         endFaults()
-        service.disturb(at: now, delay: lastSync)
+        service.disturb(at: now, delay: rest)
         judge(atLeastUntil: service.disturbedAt + 2 * Self.judgingInterval, thenFor: Self.judgingInterval)
         paymentTimes = [:]
         return violation == nil
@@ -72,7 +78,9 @@ extension World {
         let memberships =
             [checker.members[shard.position]] + checker.proposedMemberships[shard.position].map(\.membership)
         let majorities = memberships.compactMap(bestMajority)
-        let majority = majorities.count == memberships.count ? majorities.max { $0.pace < $1.pace } : nil
+        let canWork = majorities.count == memberships.count && !(parameters.isBeyondBudget && lack(of: shard) != nil)
+        // While the membership changes, a commit needs all of these majorities.
+        let majority = canWork ? majorities.dropFirst().reduce(majorities[0]) { $0.joined(with: $1) } : nil
         let details = checker.majorityCommits.judge(
             shard, majority.map { sample(of: shard, $0) }, disturbedAt: service.disturbedAt, at: now)
         checker.report(MajorityCommits.self, details)
@@ -126,10 +134,12 @@ extension World {
         let shortest = majority.voters.compactMap { replica(on: $0)?.lastIndex }.min() ?? index
         let places = checker.members[shard.position].voters.map { machine($0.node).position }
         let movesReplicas = map.wanted(shard) != mapAtRest?.wanted(shard)
+        // A leader gives way if clients keep asking its followers for it (`ClientReach`).
+        let hasNearClients = clientRoundTrip.map { $0 < 2_000_000 } ?? false
         return MajorityCommits.Sample(
             pace: majority.pace, committed: (index, term), isIdle: leader.flatMap(replica)?.lastIndex == index,
             catchesUpAt: majority.bandwidth != nil && shortest < index ? shortest : nil,
-            leader: leader?.node, preferred: map.wanted(shard).first, mayMove: movesReplicas || clientRoundTrip == nil,
+            leader: leader?.node, preferred: map.wanted(shard).first, mayMove: movesReplicas || !hasNearClients,
             hasNarrowLink: places.contains { from in places.contains { network[from, $0].bandwidth != nil } },
             stalledAt: stalledAt)
     }

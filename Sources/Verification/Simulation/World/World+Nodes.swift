@@ -239,6 +239,8 @@ extension World {
             {
                 fail("ReplicasAgree", "without a loss, no replica finds that it differs", "shard \(shard): \(fields)")
             }
+            // Damage begins to matter when it is found, which may be long after it was done.
+            if event.kind == .damagedRecords, isHealing { service.disturb(at: now) }
             if event.kind == .replicaBarred { machine.isBarred = true }
             if event.kind == .snapshotBegins, let shard = event.shard { maySnapshotLoseItsSender(shard) }
         }

@@ -82,7 +82,7 @@ extension World {
         topology.placements.lazy.compactMap { [self] in lack(of: $0.shard) }.first
     }
 
-    private func lack(of shard: ShardID) -> String? {
+    func lack(of shard: ShardID) -> String? {
         let replicas = living.compactMap { machine -> (machine: Machine, engine: Engine, group: GroupInspection)? in
             guard let engine = machine.engine else { return nil }
             let group = (0..<engine.inspectedGroups).map(engine.inspectGroup).first { $0.shard == shard }

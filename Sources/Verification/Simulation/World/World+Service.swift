@@ -26,11 +26,19 @@ extension World {
     /// Runs once in a simulated second.
     func checkService() {
         guard !isHealing else { return }
-        guard parameters.script == nil, canServe else { return service.disturb(at: now) }
+        guard parameters.script == nil, canServe, !waitsForRuns else { return service.disturb(at: now) }
         let shards = canDeliverCredits ? topology.placements.map(\.shard).filter { !$0.isDirectory } : []
         service.expectCredits(among: shards, at: now, checker.replay)
         let details = service.judge(at: now, checker.replay) ?? service.judge(slowLeaderOf: slowlyLedShard, at: now)
         checker.report(ServedDuringFaults.self, details)
+    }
+
+    /// The sorted runs of a world are tiny, so the backlog of a long outage may keep the disks busy for long.
+    private var waitsForRuns: Bool {
+        topology.placements.map(\.shard).contains { shard in
+            leader(of: shard).flatMap { machines[$0].engine }?.blockers(of: shard).contains { $0.kind == .runsBehind }
+                ?? false
+        }
     }
 
     private func isClear(_ a: Int, _ b: Int) -> Bool {
@@ -49,11 +57,18 @@ extension World {
         }
     }
 
-    /// Whether any two running nodes have a clear link, or a common peer.
+    /// Whether any two running nodes have a clear link, or a common peer. A credit may also need a change of the
+    /// directory, so each node must reach a replica that gets those.
     var canDeliverCredits: Bool {
         let running = machines.filter { $0.engine?.isDropped == false && $0.pausedUntil <= now }.map(\.position)
+        let source = leader(of: .directory)
+        let directories = running.filter { place in
+            checker.members[ShardID.directory.position].voters.contains { $0.node == machines[place].node }
+                && source.map { isClear(place, $0) } ?? true
+        }
         return running.allSatisfy { a in
-            running.allSatisfy { b in running.contains { isClear(a, $0) && isClear($0, b) } }
+            directories.contains { isClear(a, $0) }
+                && running.allSatisfy { b in running.contains { isClear(a, $0) && isClear($0, b) } }
         }
     }
 
