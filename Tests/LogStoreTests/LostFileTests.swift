@@ -99,6 +99,15 @@ struct LostFileTests {
         }
     }
 
+    @Test func aCutAfterAnUnreadableBatchIsALostEnd() throws {
+        cut(3, to: 16 << 10)
+        harness.disk.fault = { operation in
+            guard case .read(.segment(3), let offset, let count) = operation else { return nil }
+            return (Int(offset)..<Int(offset) + count).overlaps(12 << 10..<16 << 10) ? .unreadable : nil
+        }
+        #expect(try recovering(harness) == 3)
+    }
+
     @Test func whatLosesNoEndFencesNobody() throws {
         let last = harness.log.lastIndex(of: shard)
         cut(3, to: harness.log.lastAddress.offset + 4_096)

@@ -31,7 +31,10 @@ enum LogEnding: Equatable {
         } else if newest.fileSize >= newest.size {
             self = .open
         } else {
-            let isEndVisible = !resolution.hasTornTail && newest.fileSize >= resolution.end + FileFormat.alignment
+            // Only an unused block after the last batch shows that nothing followed. An unreadable one may be a batch.
+            let isEndVisible =
+                !resolution.hasTornTail && newest.fileSize >= resolution.end + FileFormat.alignment
+                && newest.unreadableEnd <= resolution.end
             self = isEndVisible ? .short : .lost(next: next)
         }
     }

@@ -27,6 +27,8 @@ struct MajorityCommits: Invariant {
         var mayMove: Bool
         /// Whether a link between its replicas has a limited bandwidth.
         var hasNarrowLink: Bool
+        /// Whether the disk of one of its voters is slow or stalled.
+        var hasSlowDisk: Bool
         /// When a node last fell silent for a moment. Its peers cannot tell that from its death.
         var stalledAt: UInt64
 
@@ -34,8 +36,9 @@ struct MajorityCommits: Invariant {
         var limit: UInt64 { 3_000_000 + 10 * pace }
     }
 
-    /// For each shard with a working majority: since when nothing has changed for it, and its last progress.
-    private var watches: [(since: UInt64, progressAt: UInt64, last: Sample)?]
+    /// For each shard with a working majority: since when nothing has changed for it, until when it then had nothing
+    /// to write, and its last progress.
+    private var watches: [(since: UInt64, idleUntil: UInt64, progressAt: UInt64, last: Sample)?]
 
     /// The shards whose followers have replaced a leader because its links were full. An idle link looks better than a
     /// full one that is just as narrow, so a shard may move once without a gain (decision record 0057).
@@ -53,11 +56,14 @@ struct MajorityCommits: Invariant {
         guard let sample, var watch = watches[shard.position], watch.since >= disturbedAt,
             watch.last.pace == sample.pace
         else {
-            watches[shard.position] = sample.map { (now, now, $0) }
+            watches[shard.position] = sample.map { (now, now, now, $0) }
             return nil
         }
         tally.checks += 1
         let last = watch.last
+        if sample.isIdle, sample.committed == last.committed, watch.idleUntil == watch.progressAt {
+            watch.idleUntil = now
+        }
         if sample.isIdle || sample.committed.index > last.committed.index || sample.catchesUpAt != last.catchesUpAt {
             watch.progressAt = now
         }
@@ -73,6 +79,8 @@ struct MajorityCommits: Invariant {
         let isPlanned = sample.mayMove || sample.leader == sample.preferred && sample.leader != last.leader
         guard sample.committed.term != last.committed.term, !isPlanned, now > sample.stalledAt + sample.limit
         else { return nil }
+        // Only a write shows that a disk is slow.
+        if sample.hasSlowDisk, now <= watch.idleUntil + sample.limit { return nil }
         if sample.hasNarrowLink, moved.insert(shard).inserted { return nil }
         return "\(majority) has got another leader in term \(sample.committed.term)"
     }

@@ -141,6 +141,7 @@ extension World {
             catchesUpAt: majority.bandwidth != nil && shortest < index ? shortest : nil,
             leader: leader?.node, preferred: map.wanted(shard).first, mayMove: movesReplicas || !hasNearClients,
             hasNarrowLink: places.contains { from in places.contains { network[from, $0].bandwidth != nil } },
+            hasSlowDisk: places.contains { machines[$0].logSyncDelay > 0 || machines[$0].diskStalledUntil > now },
             stalledAt: stalledAt)
     }
 

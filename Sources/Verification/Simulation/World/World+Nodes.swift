@@ -384,7 +384,8 @@ extension World {
     /// - Parameter isLogOnly: the checkpoints stay. They are then the only sign that the node has lost its votes.
     func empty(_ machine: Machine, downFor: UInt64, isLogOnly: Bool = false) {
         crash(machine, power: false, downFor: nil)
-        guard let replica = machine.replica else { preconditionFailure("an empty disk has no name to keep") }
+        // The crash has wiped the disk, if that was an old image which nobody had noticed yet.
+        guard let replica = machine.replica else { return }
         if isLogOnly { machine.disk.eraseLog() } else { machine.disk.erase() }
         machine.disk.put(NodeIdentity(cluster: topology.cluster, replica: replica).encoded, as: .identity)
         machine.isDamaged = true
