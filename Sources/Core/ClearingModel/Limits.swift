@@ -160,8 +160,8 @@ public enum Limits {
     public static let tickRecords: UInt64 = 32
     public static let preferredLeaderStable = MonotonicTime.Span.seconds(10)
     public static let leadershipTransferTimeout = MonotonicTime.Span.milliseconds(300)
-    /// A transfer allows for syncs of its target up to this long.
-    public static let longestTransferSync = MonotonicTime.Span.seconds(4)
+    /// Transfers and elections expect a disk's next sync to be as slow as its latest ones, but at most this slow.
+    public static let longestExpectedSync = MonotonicTime.Span.seconds(4)
     public static let leaderSyncWarning = MonotonicTime.Span.milliseconds(500)
     public static let leaderSyncFailure = MonotonicTime.Span.seconds(1)
     /// In microseconds. A leader whose clock is further than this from the median of its voters' clocks sets no ledger

@@ -41,7 +41,7 @@ final class NodeHeartbeats: NodePart {
             isDiskFull: replicas.isDiskFull, isUnreached: links.clientReach.isUnreached,
             isUntried: links.clientReach.isUntried(now: now),
             directoryVersion: replicas.servedDirectory?.version ?? .zero, windows: payments.windows, sentAt: now,
-            syncAge: replicas.persists.age(now: now), longestSync: replicas.persists.longestWait(now: now),
+            syncAge: replicas.persists.age(now: now), longestSync: replicas.persists.longest.wait,
             leads: replicas.groups.all.filter { $0.isLeader }.map {
                 .init(
                     shard: $0.shard, term: $0.raft.term, commit: $0.isReady ? $0.commit : nil,

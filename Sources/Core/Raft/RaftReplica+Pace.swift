@@ -23,7 +23,7 @@ package struct PeerPace: Hashable, Sendable {
     package var roundTrip: MonotonicTime.Span
     /// How long the node's oldest write has waited for its sync so far.
     package var syncAge: MonotonicTime.Span
-    /// The longest wait of the writes that have lately become durable.
+    /// The longest wait of the latest writes that have become durable.
     package var longestSync: MonotonicTime.Span
     /// False while the replica is recovering or halted.
     package var mayVote: Bool
@@ -73,7 +73,8 @@ extension RaftReplica {
     /// A follower may not reach the voters that the candidate waits for. So it goes by the recent syncs of its own
     /// quorum too, and does not end that election for one that would be just as slow.
     var electionDelay: MonotonicTime.Span {
-        let others = fastestQuorum { $0.roundTrip + (role == .follower ? $0.syncTime : $0.syncAge) }
+        let most = role == .follower ? Limits.longestExpectedSync : .zero
+        let others = fastestQuorum { $0.roundTrip + max($0.syncAge, min($0.longestSync, most)) }
         guard let others else { return .zero }
         let pace = max(others, syncAge)
         return pace < Self.quickPace ? .zero : pace * 2

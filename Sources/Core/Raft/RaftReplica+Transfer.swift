@@ -32,7 +32,7 @@ extension RaftReplica {
         guard let chosen = transferTarget(target) else { return .noTarget }
         // The target has to store the last entries, and then its vote. No payment is taken meanwhile, so a sync that
         // has not ended, or a stall that is over, must not count here.
-        let sync = min(pace(of: chosen).longestSync, Limits.longestTransferSync)
+        let sync = min(pace(of: chosen).longestSync, Limits.longestExpectedSync)
         let time = Limits.leadershipTransferTimeout + delay(of: chosen) + sync * 2
         transfer = Transfer(target: chosen, deadline: self.now + time)
         continueTransfer(&effects)

@@ -5,11 +5,7 @@ import SuanpanRaft
 
 /// Writes that the Raft replicas have requested and that are not durable yet, oldest first.
 struct PendingPersists {
-    /// How long a slow sync is remembered.
-    private static let memory = MonotonicTime.Span.seconds(3)
-
-    /// The longest wait of a write that has become durable, and when that was.
-    private var longest = (wait: MonotonicTime.Span.zero, at: MonotonicTime(0))
+    private(set) var longest = LongestSync()
     /// `at` is when the write was handed to the log.
     private var waiting = Deque<(log: LogSequence, group: Group, raft: PersistSequence, at: MonotonicTime)>()
 
@@ -22,20 +18,29 @@ struct PendingPersists {
         waiting.first.map { now - $0.at } ?? MonotonicTime.Span(nanoseconds: 0)
     }
 
-    /// The longest wait of the writes that have lately become durable. It is not forgotten during the next sync.
-    func longestWait(now: MonotonicTime) -> MonotonicTime.Span {
-        (waiting.first?.at ?? now) - longest.at < Self.memory ? longest.wait : .zero
-    }
-
     /// The log is durable up to `logSequence`. Notes in each group which of its writes are durable.
     mutating func release(through logSequence: LogSequence, now: MonotonicTime) {
-        // A wait of about the same length renews the memory. Otherwise a slow disk would seem quick now and then.
-        if let first = waiting.first, first.log <= logSequence, (now - first.at) * 2 >= longestWait(now: now) {
-            longest = (now - first.at, now)
-        }
+        if let first = waiting.first, first.log <= logSequence { longest.add(now - first.at, now: now) }
         while let first = waiting.first, first.log <= logSequence {
             first.group.persisted = first.raft
             waiting.removeFirst()
         }
+    }
+}
+
+/// The longest wait of the latest writes that have become durable. Only quicker writes make it shorter, because a disk
+/// with nothing to write may still be slow.
+package struct LongestSync {
+    /// For this long after a slow sync, quicker ones change nothing.
+    private static let memory = MonotonicTime.Span.seconds(3)
+
+    package private(set) var wait = MonotonicTime.Span.zero
+    private var seenAt = MonotonicTime(0)
+
+    package init() {}
+
+    package mutating func add(_ latest: MonotonicTime.Span, now: MonotonicTime) {
+        // A wait of about the same length renews the memory. Otherwise a slow disk would seem quick now and then.
+        if latest * 2 >= wait || now - seenAt >= Self.memory { (wait, seenAt) = (latest, now) }
     }
 }
