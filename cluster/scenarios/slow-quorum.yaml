@@ -1,4 +1,4 @@
-# One node is down, and a second one's disk is slow.
+# One node is down, and another's disk is slow.
 # Every shard needs that disk for its quorum, so its node must go on leading and voting. The clock is harmless.
 version: 1
 name: slow-quorum
