@@ -318,10 +318,11 @@ final class SimulatedDisk: DiskView {
     /// tail. At most two write batches are in flight. So if two writes follow a batch, that batch was durable.
     private static let tailWrites = 2
 
-    /// The device replaces the unreadable sectors. They now read as zeros.
-    func replaceUnreadable() {
+    /// The device replaces the unreadable sectors. They now read as zeros. Returns whether there were any.
+    func replaceUnreadable() -> Bool {
         for (name, page) in unreadable { files[name]?.clear(page: page) }
-        unreadable.removeAll()
+        defer { unreadable.removeAll() }
+        return !unreadable.isEmpty
     }
 }
 

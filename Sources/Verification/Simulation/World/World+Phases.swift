@@ -135,7 +135,8 @@ extension World {
             machine.disk.isFull = false
             machine.disk.failsNextSync = false
             machine.disk.failsNextWrite = false
-            machine.disk.replaceUnreadable()
+            // The checker has read the unreadable sectors, so only now can it see that their entries are lost.
+            if machine.disk.replaceUnreadable(), parameters.isBeyondBudget { checker.damaged(machine.node) }
             scheduleIteration(machine)
         }
         for machine in machines where !machine.isUp && !machine.isDeadForEver {
