@@ -109,11 +109,17 @@ extension RaftReplica {
 
     /// The follower that should lead instead of this leader, because disks have held it up for at least `time`, and
     /// that follower has a far faster quorum. It may have voters that only the follower reaches.
-    func betterLeader(after time: MonotonicTime.Span) -> ReplicaID? {
-        let voters = memberships.current.voters
+    ///
+    /// Changes nothing. It is `mutating` only to avoid a copy of the whole replica at every tick.
+    mutating func betterLeader(after time: MonotonicTime.Span) -> ReplicaID? {
         // A leader that reaches all voters already has the fastest quorum, so only its own disk can be the cause.
-        let wait = paces.count + 1 < voters.count ? max(syncAge, stallOfFollowers) : syncAge
+        let wait = paces.count + 1 < memberships.current.voters.count ? max(syncAge, stallOfFollowers) : syncAge
         guard wait >= time else { return nil }
+        return follower(withQuorumFasterThan: wait)
+    }
+
+    private func follower(withQuorumFasterThan wait: MonotonicTime.Span) -> ReplicaID? {
+        let voters = memberships.current.voters
         let fast = followers.filter { follower in
             guard let pace = paces.first(where: { $0.node == follower.replica.node }) else { return false }
             return voters.contains(follower.replica) && pace.mayVote && isResponsive(follower)

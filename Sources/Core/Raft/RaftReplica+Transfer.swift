@@ -87,7 +87,7 @@ extension RaftReplica {
             RareEvent.transferFailed.happened()
             transfer = nil
         }
-        notePreferred(&effects)
+        if preferred != me.node { notePreferred(&effects) } else { preferredStable = nil }
         guard transfer == nil, now >= nextForcedTransfer else { return }
         let mustLeave = clockUnfit || unreadableFor >= Limits.leaderSyncWarning
         let better = mustLeave ? nil : betterLeader(after: Limits.leaderSyncWarning)
