@@ -146,10 +146,16 @@ extension RaftReplica {
 
     /// Sets how many bytes of entries one call may send to the follower on a node. With any room at all, one entry of
     /// any size passes. Votes and heartbeats are not held back.
-    package mutating func setRoom(_ bytes: Int, for node: NodeID) {
+    ///
+    /// - Returns: whether entries wait for room there. `sendEntries` sends them.
+    @discardableResult
+    package mutating func setRoom(_ bytes: Int, for node: NodeID) -> Bool {
+        var isHeldBack = false
         for position in followers.indices where followers[position].replica.node == node {
             followers[position].room = bytes
+            if followers[position].isHeldBack { isHeldBack = true }
         }
+        return isHeldBack
     }
 
     /// Sends the follower on a node the entries that have waited for room.

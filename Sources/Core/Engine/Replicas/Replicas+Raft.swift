@@ -128,13 +128,17 @@ extension Replicas {
     func shareRoom(of peer: Peer) {
         peer.measureOutflow(now: now)
         let first = peer.nextSender
+        var room = peer.room
         for step in groups.all.indices {
             let position = (first + step) % groups.all.count
-            guard groups.all[position].isLeader, case let room = peer.room else { continue }
+            guard groups.all[position].isLeader else { continue }
             // With only what is left, a group with small entries would send far less in its turn than the others.
             let share = room > 0 ? max(room, peer.outflow.limit / 2) : 0
+            guard groups.all[position].raft.setRoom(share, for: peer.node) else { continue }
             raft(of: groups.all[position]) { $0.sendEntries(to: peer.node, room: share, &$1) }
-            if peer.room < room { peer.nextSender = position + 1 }
+            let left = peer.room
+            if left < room { peer.nextSender = position + 1 }
+            room = left
         }
     }
 

@@ -22,7 +22,9 @@ extension Replicas {
             }
         }
         var last = HistorySummary.Entry()
-        if case let end = group.raft.inspect().lastIndex, end > index, !group.raft.leaderIsLive {
+        // A getter such as `mayVote` would copy the whole replica.
+        let raft = group.raft.inspect()
+        if case let end = raft.lastIndex, end > index, !group.raft.leaderIsLive {
             switch lookUp(end, in: group) {
             case .found(let term, let checksum): last = .init(index: end, term: term, checksum: UInt64(checksum))
             case .loading, .notFound: break
@@ -31,7 +33,7 @@ extension Replicas {
         return group.comparison.committed.map {
             HistorySummary(
                 committed: $0, last: last, applied: group.comparison.applied, confirmed: confirmed(in: group),
-                mayVote: group.raft.mayVote)
+                mayVote: !raft.fence.contains(.noVote) && !raft.isHalted)
         }
     }
 
