@@ -88,7 +88,8 @@ final class RestoreTarget: NodePart {
 
     /// Replies as soon as the replica wants more. Call it after the entries of a loop iteration are applied.
     func replyIfDue() {
-        guard let current = session else { return }
+        // The first condition copies nothing, and this runs in every loop iteration.
+        guard session?.heardAt != nil, let current = session else { return }
         if now - current.heardAt >= Self.timeout, current.address == nil { session = nil }
         guard let address = current.address else { return }
         guard let group = replica(for: current.request, address) else { return session = nil }

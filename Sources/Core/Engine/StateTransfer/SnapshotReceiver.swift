@@ -127,9 +127,10 @@ final class SnapshotReceiver: NodePart {
     /// Turns the received snapshot into a checkpoint. If the group is writing another checkpoint, the snapshot waits
     /// for it. It also waits for the hard state: a snapshot would hide from the next start why a replica is recovering.
     func finish() {
-        guard let current = transfer, let ledger = current.content.ledger,
+        // The first condition copies nothing, and this runs in every loop iteration.
+        guard transfer?.isFinishing == false, let current = transfer, let ledger = current.content.ledger,
             current.written == current.content.totalBytes,
-            !current.isFinishing, let group = replicas.groups[current.shard], !group.isCheckpointing,
+            let group = replicas.groups[current.shard], !group.isCheckpointing,
             group.waitingCheckpoint == nil, group.raft.hardStateIsDurable
         else { return }
         guard wants(current.head, group) else { return dropOvertaken() }
