@@ -40,7 +40,7 @@ final class Connection {
     /// The subscriptions of this connection.
     var feeds: [Feed] = []
     /// All output that the node has taken from the engine.
-    @exclusivity(unchecked) var takenBytes = 0
+    var takenBytes = 0
     /// Output that the other side has not taken yet. Known only for peers, and for connections with subscriptions.
     var unsentBytes = 0
     /// Whether `Subscriptions` waits for the other side to take more output.

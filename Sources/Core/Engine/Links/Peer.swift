@@ -7,7 +7,7 @@ import SuanpanWire
 final class Peer {
     let node: NodeID
     /// `nil` while there is no connection. This node then tries to connect.
-    @exclusivity(unchecked) private(set) var connection: Connection?
+    private(set) var connection: Connection?
     /// Why there is no connection, or why the present one is about to end.
     var absence: String? = "has not responded yet"
     /// The last handshake with this peer has failed, because the two are from different bootstraps.
@@ -22,10 +22,10 @@ final class Peer {
     private var small = WireWriter()
     /// Messages with entries. Each gets its own frame.
     private var large: [RaftMessage] = []
-    @exclusivity(unchecked) private var largeBytes = 0
+    private var largeBytes = 0
     /// The newest reply to a heartbeat of each shard, while the link takes no heartbeats.
     private var lateReplies: [RaftMessage] = []
-    @exclusivity(unchecked) private(set) var outflow = Outflow()
+    private(set) var outflow = Outflow()
     /// The position in `GroupTable.all` of the group that may send first when the link has room again.
     var nextSender = 0
     /// The bytes of credits that may still be written to a full link. They are renewed only when entries have room too.
@@ -85,7 +85,6 @@ final class Peer {
     /// How many more bytes may be written to the link; see `Outflow`.
     var room: Int { outflow.room(at: position) }
 
-    /// Every loop iteration reads this for every peer, so most of its inputs skip the checks of exclusive access.
     private var position: Int {
         guard let connection else { return 0 }
         return connection.takenBytes + connection.output.byteCount + largeBytes + small.count
