@@ -144,14 +144,19 @@ extension Replicas {
 
     /// Tells each replica how slow its peers are. Runs at every heartbeat.
     func measurePaces() {
+        let paces = links.peers.compactMap { peer in
+            peer.heartbeat.map {
+                PeerPace(
+                    node: peer.node, roundTrip: peer.delay, syncAge: $0.syncAge, longestSync: $0.longestSync,
+                    links: $0.links)
+            }
+        }
         for group in groups.all {
             group.raft.paces.removeAll(keepingCapacity: true)
             for other in group.comparison.others where group.comparison.trusts(other.node) {
-                guard let peer = links.peer(other.node), let heartbeat = peer.heartbeat else { continue }
-                group.raft.paces.append(
-                    PeerPace(
-                        node: peer.node, roundTrip: peer.delay, syncAge: heartbeat.syncAge,
-                        longestSync: heartbeat.longestSync, mayVote: other.summary.mayVote, links: heartbeat.links))
+                guard var pace = paces.first(where: { $0.node == other.node }) else { continue }
+                pace.mayVote = other.summary.mayVote
+                group.raft.paces.append(pace)
             }
         }
     }
