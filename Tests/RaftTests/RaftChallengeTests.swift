@@ -50,6 +50,17 @@ struct RaftChallengeTests {
         #expect(cluster.leader == replica(5 - node))
     }
 
+    @Test("a follower whose clock is wrong only supports the other one", arguments: [2, 3] as [UInt32])
+    func wrongClock(node: UInt32) {
+        let cluster = group(of: 3)
+        cluster.setClock(node, offsetMicros: 5_000_000)
+        cluster.run(.milliseconds(200))
+        let term = cluster[1].term
+        challenge(by: [node, 5 - node], in: cluster)
+        cluster.run(.milliseconds(200))
+        #expect(cluster.leader == replica(5 - node) && cluster[5 - node].term == term.next)
+    }
+
     @Test("a minority changes nothing, and goes on following", arguments: [3, 5, 7] as [UInt32])
     func minority(voters: UInt32) {
         let cluster = group(of: voters)

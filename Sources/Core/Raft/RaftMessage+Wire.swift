@@ -6,7 +6,8 @@ import SuanpanWire
 //     0   4  length of the whole message, payloads included
 //     4   2  group
 //     6   1  kind
-//     7   1  flags (bit 0: granted, transfer, probe, recovering or quarantined, by kind; bit 1: recovery grant)
+//     7   1  flags (bit 0: granted, transfer, probe, recovering or quarantined, by kind; of a heartbeat also
+//            bit 1: recovery grant, bit 2: the clock differs)
 //     8  16  from, to: node and incarnation of each
 //     24  8  term
 //     32  .. fields of the kind; of an append: sequence, previous index and term, commit (8 each), number of entries
@@ -78,11 +79,14 @@ extension RaftMessage {
     /// Appends everything but the payloads of entries: the whole message where it has none.
     package func encodeFields(into writer: inout WireWriter) {
         let (kind, flag) = tag
-        let hasGrant = if case .heartbeat(let heartbeat) = body { heartbeat.grant != nil } else { false }
+        var flags: UInt8 = flag ? 1 : 0
+        if case .heartbeat(let heartbeat) = body {
+            flags |= (heartbeat.grant == nil ? 0 : 2) | (heartbeat.clockDiffers ? 4 : 0)
+        }
         writer.u32(UInt32(encodedSize))
         writer.id(group)
         writer.u8(kind.rawValue)
-        writer.u8((flag ? 1 : 0) | (hasGrant ? 2 : 0))
+        writer.u8(flags)
         writer.replica(from)
         writer.replica(to)
         writer.id(term)
@@ -161,19 +165,20 @@ extension RaftMessage {
             throw .invalid(field: "raft message kind", value: UInt64(kindValue))
         }
         let flags = try reader.u8()
-        guard flags <= (kind == .heartbeat ? 3 : 1) else {
+        guard flags <= (kind == .heartbeat ? 7 : 1) else {
             throw .invalid(field: "raft message flags", value: UInt64(flags))
         }
         let from = try reader.replica()
         let to = try reader.replica()
         let term = Term(try number(&reader, "raft term"))
-        let body = try decodeBody(kind, flag: flags & 1 == 1, hasGrant: flags & 2 == 2, term: term, &reader)
+        let body = try decodeBody(kind, flags: flags, term: term, &reader)
         return RaftMessage(group: group, from: from, to: to, term: term, body: body)
     }
 
     private static func decodeBody(
-        _ kind: Kind, flag: Bool, hasGrant: Bool, term: Term, _ reader: inout WireReader
+        _ kind: Kind, flags: UInt8, term: Term, _ reader: inout WireReader
     ) throws(WireError) -> Body {
+        let flag = flags & 1 == 1
         switch kind {
         case .preVote: return .preVote(try candidacy(&reader, flag))
         case .preVoteReply: return .preVoteReply(granted: flag)
@@ -191,10 +196,12 @@ extension RaftMessage {
             let commit = try index(&reader)
             let match = try index(&reader)
             let grant =
-                hasGrant
+                flags & 2 == 2
                 ? RecoveryGrant(nonce: RecoveryNonce(rawValue: try reader.u64()), index: try index(&reader)) : nil
             return .heartbeat(
-                Heartbeat(sequence: sequence, commit: commit, match: match, quarantined: flag, grant: grant))
+                Heartbeat(
+                    sequence: sequence, commit: commit, match: match, quarantined: flag, grant: grant,
+                    clockDiffers: flags & 4 == 4))
         case .heartbeatReply:
             let match = try index(&reader)
             let wall = WallTime(try number(&reader, "raft wall clock"))

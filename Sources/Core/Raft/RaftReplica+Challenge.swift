@@ -25,12 +25,14 @@ extension RaftReplica {
     ///
     /// The challenge ends after `Limits.electionTimeoutMaximum`, so repeat the call while its reason lasts.
     ///
-    /// - Parameter wantsToLead: if false, this replica requests nothing, and only agrees.
+    /// - Parameter wantsToLead: if false, this replica requests nothing, and only agrees. So does a replica whose
+    ///   clock differs from the leader's, because it would have to give the leadership away again.
     package mutating func challengeLeader(
         preferring successors: [NodeID], wantsToLead: Bool = true, now: MonotonicTime, _ effects: inout [RaftEffect]
     ) {
         guard halted == nil, role == .follower, leader != nil, mayCampaign, !hasSlowDisk else { return }
         observe(now, wall)
+        let wantsToLead = wantsToLead && !clockDiffers
         challenge = Challenge(
             successors: successors, endsAt: self.now + Limits.electionTimeoutMaximum, wantsToLead: wantsToLead,
             granted: [me])

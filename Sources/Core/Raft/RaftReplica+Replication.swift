@@ -250,7 +250,7 @@ extension RaftReplica {
             }
             let heartbeat = RaftMessage.Heartbeat(
                 sequence: sequence, commit: commit, match: follower.match, quarantined: follower.state == .quarantined,
-                grant: grant(for: follower))
+                grant: grant(for: follower), clockDiffers: follower.clockDiffers)
             send(.heartbeat(heartbeat), to: follower.replica, &effects)
         }
     }

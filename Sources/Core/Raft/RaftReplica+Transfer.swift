@@ -46,7 +46,7 @@ extension RaftReplica {
     package var wantsPreferredTransfer: ReplicaID? {
         guard role == .leader, transfer == nil, let since = preferredStable?.since,
             now - since >= Limits.preferredLeaderStable, let voter = preferredVoter,
-            follower(voter).flatMap({ followers[$0].clock })?.aheadMicros.magnitude ?? 0 <= Limits.clockTolerance
+            follower(voter).map({ followers[$0].clockDiffers }) != true
         else { return nil }
         return voter
     }

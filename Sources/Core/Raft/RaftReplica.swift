@@ -113,6 +113,8 @@ package struct RaftReplica: Sendable {
     var lastAcknowledged = LogIndex.zero
     var leaderSequence: UInt64 = 0
     var challenge: Challenge?
+    /// What the last heartbeat of a leader has said about this replica's wall clock.
+    var clockDiffers = false
 
     // Candidate
     var granted: [ReplicaID] = []

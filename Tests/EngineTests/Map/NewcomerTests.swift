@@ -112,6 +112,36 @@ struct NewcomerTests {
         #expect(reason == "another disk has replaced this one")
     }
 
+    @Test("is admitted once, however long the admission is on its way")
+    func narrowLinks() throws {
+        let scenario = try Scenario(shards: 1)
+        let cluster = scenario.cluster
+        let site = cluster.addMachine()
+        cluster.slow(site.id, Pace(bytesPerSecond: 1_000))
+        try scenario.perform(.add([site], rebalance: false))
+        try cluster.require(cluster.machine(site.id).engine != nil)
+        #expect(cluster.machine(site.id).replica.incarnation == .first)
+        #expect(cluster.running.allSatisfy { $0.engine?.map.incarnation(of: site.id) == .first })
+    }
+
+    @Test("gets the replicas that move to its node, and the disk that it has replaced gets none")
+    func noMoveToReplacedDisk() throws {
+        let scenario = try Scenario(shards: 1)
+        try scenario.addNodes()
+        let (cluster, machine, disk) = (scenario.cluster, scenario.machine(4), scenario.machine(4).disk)
+        scenario.restart(machine, wiped: true)
+        try cluster.require(machine.engine != nil)
+        cluster.kill(machine.node)
+        machine.disk = disk
+        cluster.start(machine.node)
+        try cluster.require(cluster.census?.report(of: machine.node)?.replica == ReplicaID(4))
+        try scenario.decommission(1)
+        #expect(!cluster.reaches(cluster.machines.contains { $0.has(.learnerPromoted) }, within: 10_000))
+        scenario.restart(machine, wiped: true)
+        try scenario.awaitRest()
+        #expect(machine.replica.incarnation == Incarnation(3) && cluster.isVoter(machine.replica, of: ShardID(1)))
+    }
+
     @Test("differs from one that has only lost its map, or only its identity")
     func lostFiles() throws {
         let scenario = try Scenario(shards: 1)

@@ -53,7 +53,7 @@ extension Placement {
                 || (members.isLearner(member) && !wanted.contains(member.node))
         }
         if propose(obsolete.map { .remove($0) }) { return }
-        let absent = wanted.filter { members.replica(on: $0) == nil }.compactMap(connected)
+        let absent = wanted.filter { members.replica(on: $0) == nil }.compactMap(connected).filter { !isReplaced($0) }
         if propose(absent.map { .addLearner($0) }) { return }
         if !wanted.contains(me.node), handOver(group) { return }
         if members.voters.count > wanted.count {
@@ -62,7 +62,12 @@ extension Placement {
             let unwanted = members.voters.filter { !wanted.contains($0.node) }.sorted { rank($0) < rank($1) }
             if propose(unwanted.map { .remove($0) }) { return }
         }
-        _ = propose(members.learners.filter { isReady($0, group) }.map { .promote($0) })
+        _ = propose(members.learners.filter { !isReplaced($0) && isReady($0, group) }.map { .promote($0) })
+    }
+
+    /// Whether the node has got a later incarnation. The status advises emptying such a disk, so nothing moves to it.
+    private func isReplaced(_ replica: ReplicaID) -> Bool {
+        replica.incarnation < context.map.incarnation(of: replica.node)
     }
 
     /// While a replica moves between two nodes of one machine, both vote for a moment. If the shard also lacks another

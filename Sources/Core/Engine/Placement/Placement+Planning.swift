@@ -130,8 +130,10 @@ extension Placement {
         if propose(map) { proposal?.admitted = (connection.id, replica) } else { links.dismiss(connection) }
     }
 
+    /// The newcomer closes the connection when it has the admission. Until then this node does not dial it again, or
+    /// the same disk would get a later incarnation while the first one is on its way.
     private func admit(_ admission: Admission, on connection: Connection) {
         connection.output.write { $0.frame(.admission, request: 0) { admission.encode(into: &$0) } }
-        links.dismiss(connection)
+        links.markDirty(connection)
     }
 }

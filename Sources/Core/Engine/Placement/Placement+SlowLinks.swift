@@ -15,7 +15,7 @@ extension Placement {
     }
 
     private func challenge(_ leader: Peer, in group: Group) {
-        // The same node leads again. Its successor may have had a worse fault, such as a wrong clock.
+        // The same node leads again. Its successor may have had a worse fault, such as an unreadable log.
         if let last = challenged[group.shard], last.leader == leader.node, last.term < group.raft.term,
             now - last.at < Limits.preferredLeaderStable
         {

@@ -121,7 +121,7 @@ extension SimulatedClient {
             world.checker.decided(instruction, decision, for: authority)
         case .refused(let code):
             world.trace.add(.refused, at: world.now, node: number, UInt64(code.rawValue))
-            world.checker.refused(instruction)
+            world.checker.refused(instruction, isCollision: code == .chooseAnotherSequence)
         case .expired: world.checker.expired(instruction)
         case .unknown: world.trace.add(.unknown, at: world.now, node: number)
         }

@@ -11,10 +11,13 @@ extension Checker {
     }
 
     /// A client has learned that its instruction is refused: it was not decided, and never will be.
-    package func refused(_ instruction: Instruction) {
+    ///
+    /// - Parameter isCollision: the refusal rests on another id in the log, so a loss of that history undoes it.
+    package func refused(_ instruction: Instruction, isCollision: Bool = false) {
         let shard = topology.slots.route(instruction.id)
         guard violation == nil, !isOutdated(shard) else { return }
-        report(RefusalIsFinal.self, refusalIsFinal.refused(instruction.id, shard, replay))
+        let epoch = isCollision ? replyEpoch : nil
+        report(RefusalIsFinal.self, refusalIsFinal.refused(instruction.id, shard, byHistoryOf: epoch, replay))
     }
 
     /// A client has learned that the records of the id's day are deleted.

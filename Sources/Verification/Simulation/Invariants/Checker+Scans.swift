@@ -24,7 +24,7 @@ extension Checker {
             track.log.forgetScan()
             scan(track)
         }
-        report(RefusalIsFinal.self, refusalIsFinal.finished(replay))
+        report(RefusalIsFinal.self, refusalIsFinal.finished(replay, lostIn: oneHistory.lostIn))
         for id in realTimeOrder.ids where violation == nil { find(id, running) }
     }
 

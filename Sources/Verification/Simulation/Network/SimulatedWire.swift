@@ -19,6 +19,12 @@ final class SimulatedWire {
 
         var count: Int { if case .parts(let parts) = self { parts.reduce(0) { $0 + $1.count } } else { 0 } }
 
+        /// The bytes of its largest slab, which is the payload of one frame.
+        var largestSlab: Int {
+            guard case .parts(let parts) = self else { return 0 }
+            return parts.map { if case .slab(let slab) = $0 { slab.count } else { 0 } }.max() ?? 0
+        }
+
         /// The same bytes in packets of at most `packetBytes`.
         var pieces: [Packet] {
             guard case .parts(let parts) = self else { return [self] }
@@ -40,6 +46,8 @@ final class SimulatedWire {
         var isScheduled = false
         /// When the sender's link will have carried all packets, if its bandwidth is limited.
         var lineIsFree: UInt64 = 0
+        /// How long the link needs for the largest frame that waits, and when that frame will have left.
+        var largestFrame: (time: UInt64, leaves: UInt64) = (0, 0)
         /// Number of bytes that are on their way or wait for a reader.
         var bytes = 0
 

@@ -94,7 +94,8 @@ extension World {
         for case let wire? in wires where wire.sides.allSatisfy({ $0.isOpen && $0.place < machines.count }) {
             for (from, to) in zip(wire.sides, wire.sides.reversed()) where to.lineIsFree > now {
                 let details = checker.shortQueues.holds(
-                    wait: to.lineIsFree - now, from: machines[from.place].node, to: machines[to.place].node)
+                    wait: to.lineIsFree - now, largestFrame: to.largestFrame.leaves > now ? to.largestFrame.time : 0,
+                    from: machines[from.place].node, to: machines[to.place].node)
                 checker.report(ShortQueues.self, details)
             }
         }

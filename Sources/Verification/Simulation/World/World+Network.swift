@@ -159,6 +159,8 @@ extension World {
         }
         if let bandwidth = network[from, to.place].bandwidth {
             for piece in packet.pieces { append(piece, sending: UInt64(piece.count) * 1_000_000 / bandwidth) }
+            let time = UInt64(packet.largestSlab) * 1_000_000 / bandwidth
+            if time > to.largestFrame.time || to.largestFrame.leaves <= now { to.largestFrame = (time, to.lineIsFree) }
         } else {
             append(packet, sending: 0)
         }

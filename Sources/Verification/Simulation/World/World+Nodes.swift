@@ -56,7 +56,10 @@ extension World {
         configuration.shardQueueRecords = parameters.shardQueueRecords
         configuration.entryRecords = parameters.entryRecords
         configuration.snapshotChunkBytes = parameters.snapshotChunk
-        configuration.repairReplyBytes = parameters.snapshotChunk
+        // These replies also carry the trial load of a slow link, and tiny ones could not fill a narrow link.
+        if !plan.contains(where: { $0.kind == .narrowLinks }) {
+            configuration.repairReplyBytes = parameters.snapshotChunk
+        }
         configuration.checkpointLagSegments = parameters.checkpointLagSegments
         configuration.feedWindowBytes = parameters.feedWindow
         configuration.feedRecords = parameters.feedRecords

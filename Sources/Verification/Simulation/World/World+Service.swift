@@ -77,6 +77,8 @@ extension World {
             !network.isDeaf(client) && machines.allSatisfy { !$0.isUp || isClear(client, $0.position) }
         }
         guard clientsReachAll, !disaster.isOpen, clocksError == 0, startError == 0 else { return false }
+        // With short fingerprints, most payments need reads of old entries. A slow disk has no capacity for those.
+        if parameters.fingerprintMask != .max, machines.contains(where: { $0.diskSlowness > 1 }) { return false }
         let sound = machines.filter { one in
             max(one.pausedUntil, one.diskStalledUntil) <= now && one.diskSlowness == 1 && one.slowness == 1
                 && one.syncDelay + one.logSyncDelay + one.readDelay + one.recordTime == 0 && !one.disk.isFull
