@@ -168,7 +168,9 @@ extension World {
         // A sorted run costs up to eight syncs, and those of a world are tiny.
         let hasDisk = load * 8 * parameters.syncLatency / UInt64(parameters.runRecords) <= 500_000
         // One shard may get most of the load. Its pipeline holds two entries, and a client gets half of its queue.
-        let underWay = load * 2 * pace / 1_000_000
+        // A leader whose links lag by less than 150 ms does not give way to this majority.
+        let hasSlowLink = machines.indices.contains { a in machines.indices.contains { network[a, $0].injected > 0 } }
+        let underWay = load * 2 * (pace + (hasSlowLink ? 150_000 : 0)) / 1_000_000
         let hasRoom = underWay < min(parameters.entryRecords, parameters.shardQueueRecords / 4)
         return hasBandwidth && hasTime && hasDisk && hasRoom ? max(ServedDuringFaults.limit, 2_000_000 + 6 * pace) : nil
     }
