@@ -189,6 +189,31 @@ struct FullLinkTests {
         #expect(try #require(lengths[0]) - #require(lengths[1]) < 30)
     }
 
+    @Test("confirmations pass links that repeated credits keep full in both directions")
+    func confirmations() throws {
+        let scenario = try Scenario(shards: 4)
+        let cluster = scenario.cluster
+        let slots = cluster.topology.slots
+        cluster.kill(NodeID(3))
+        try cluster.require(cluster.allGroupsAreLed)
+        cluster.run(milliseconds: 500)
+        let banks = scenario.participants.indices
+        let shards = banks.map { slots.route(scenario.payment(1, from: $0, to: $0).id) }
+        for round in 0..<UInt64(8) {
+            for debtor in banks {
+                cluster.connect(scenario.client, to: try #require(cluster.leader(of: shards[debtor])))
+                let payments = (1...400).map { number in
+                    scenario.payment(round * 400 + number, from: debtor, to: Int(number) % banks.count, amount: 1)
+                }
+                _ = scenario.submit(payments.filter { $0.creditor != $0.id.debtor })
+                cluster.settle()
+            }
+        }
+        cluster.slow(NodeID(1), Pace(bytesPerSecond: 20_000))
+        let streams = Set(shards).flatMap { from in Set(shards).filter { $0 != from }.map { (from, $0) } }
+        cluster.expect(streams.allSatisfy { cluster.confirmedBatches(from: $0, to: $1) > 0 }, within: 120_000)
+    }
+
     @Test("credits get their share of a link that entries keep full")
     func creditsOnAFullLink() throws {
         let scenario = try Scenario()

@@ -152,6 +152,9 @@ public struct ClusterMap: Hashable, Sendable {
         incarnations.first { $0.node == node }?.incarnation ?? .zero
     }
 
+    /// Whether the node of this replica was given a later incarnation, which means another disk.
+    public func isReplaced(_ replica: ReplicaID) -> Bool { replica.incarnation < incarnation(of: replica.node) }
+
     /// Notes that a node was given this incarnation.
     public mutating func give(_ replica: ReplicaID) {
         incarnations = (incarnations.filter { $0.node != replica.node } + [replica]).sorted()

@@ -67,7 +67,8 @@ extension Census {
 
     private func blocker(of node: NodeID, _ leader: ReplicaReport) -> String? {
         guard let report = report(of: node) else { return "node \(node) is not connected" }
-        let isReplaced = (leader.voters + leader.others).contains { $0.node == node && $0 > report.replica }
+        let hasLaterMember = (leader.voters + leader.others).contains { $0.node == node && $0 > report.replica }
+        let isReplaced = hasLaterMember || map.isReplaced(report.replica)
         return isReplaced ? "node \(node) runs on a disk that was replaced: move its data directory away" : nil
     }
 }

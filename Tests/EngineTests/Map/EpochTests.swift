@@ -179,21 +179,42 @@ struct EpochTests {
         cluster.expect(scenario.machine(3).engine?.map.lineage.newest == real)
     }
 
-    @Test("copies the runs of a replica that it leaves out, before that one is removed")
-    func lastCopy() throws {
-        let runs = try SortedRunScenario()
-        let (scenario, cluster) = (runs.scenario, runs.cluster)
-        let old = try runs.payLongAgo()
+    /// Node 4 replaces node 1. Then nodes 3 and 4 are lost, and `damage` hits the disk of node 2. The recovery continues
+    /// with node 2, and leaves node 1 out.
+    private func leaveOutNodeOne(_ scenario: Scenario, damage: (MemoryDisk) -> Void) throws {
+        let cluster = scenario.cluster
         try scenario.addNodes()
         try scenario.perform(.deadAfter(seconds: 1))
         cluster.kill(Self.one)
         try cluster.require(cluster.census?.map.shards(of: Self.one).isEmpty == true, within: 10_000)
         try scenario.awaitRest()
-        let (chosen, lost) = (scenario.machine(2), [Self.three, NodeID(4)])
+        let lost = [Self.three, NodeID(4)]
         for node in lost + [Self.two] { cluster.kill(node) }
-        for run in chosen.disk.runs { chosen.disk.delete(.run(run)) }
+        damage(scenario.machine(2).disk)
         for node in [Self.one, Self.two] { cluster.start(node) }
         #expect(try plan(scenario.recover(lost: lost)).sources.allSatisfy { $0.node == Self.two })
+    }
+
+    @Test("copies the old entries of a replica that it leaves out, however late that one replies")
+    func lastCopyOfEntries() throws {
+        let scenario = try Scenario(shards: 1, configure: SnapshotTests.small)
+        let (cluster, leftOut, chosen) = (scenario.cluster, scenario.machine(1), scenario.machine(2))
+        _ = try scenario.pay(1...150)
+        try leaveOutNodeOne(scenario) { $0.delete(.segment(1)) }
+        leftOut.delaysDisk = { if case .read = $0 { true } else { false } }
+        cluster.run(milliseconds: 10_000)
+        try #require(chosen.engine?.missingEntries.contains { $0.entries > 0 } == true)
+        leftOut.delaysDisk = { _ in false }
+        cluster.performDelayed(leftOut)
+        cluster.expect(chosen.engine?.missingEntries.allSatisfy { $0.entries == 0 } == true, within: 40_000)
+    }
+
+    @Test("copies the runs of a replica that it leaves out, before that one is removed")
+    func lastCopy() throws {
+        let runs = try SortedRunScenario()
+        let (scenario, cluster, chosen) = (runs.scenario, runs.cluster, runs.scenario.machine(2))
+        let old = try runs.payLongAgo()
+        try leaveOutNodeOne(scenario) { disk in for run in disk.runs { disk.delete(.run(run)) } }
         try cluster.require(chosen.engine?.missingRunRecords(of: SortedRunScenario.shard) == 0, within: 10_000)
         scenario.reopenShards()
         try runs.expectKnown(old)

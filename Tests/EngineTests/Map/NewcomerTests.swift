@@ -124,6 +124,20 @@ struct NewcomerTests {
         #expect(cluster.running.allSatisfy { $0.engine?.map.incarnation(of: site.id) == .first })
     }
 
+    @Test("is admitted once by a directory whose commits take seconds")
+    func slowDirectory() throws {
+        let scenario = try Scenario(shards: 1)
+        let cluster = scenario.cluster
+        let site = cluster.addMachine()
+        cluster.kill(site.id)
+        try scenario.perform(.add([site], rebalance: false))
+        for machine in cluster.machines { cluster.slow(machine.node, Pace(milliseconds: 2_000)) }
+        cluster.run(milliseconds: 60_000)
+        cluster.start(site.id)
+        try cluster.require(cluster.machine(site.id).engine != nil, within: 20_000)
+        #expect(cluster.machine(site.id).replica.incarnation == .first)
+    }
+
     @Test("gets the replicas that move to its node, and the disk that it has replaced gets none")
     func noMoveToReplacedDisk() throws {
         let scenario = try Scenario(shards: 1)
@@ -137,6 +151,7 @@ struct NewcomerTests {
         try cluster.require(cluster.census?.report(of: machine.node)?.replica == ReplicaID(4))
         try scenario.decommission(1)
         #expect(!cluster.reaches(cluster.machines.contains { $0.has(.learnerPromoted) }, within: 10_000))
+        #expect(cluster.census?.moves.first?.blocker?.contains("a disk that was replaced") == true)
         scenario.restart(machine, wiped: true)
         try scenario.awaitRest()
         #expect(machine.replica.incarnation == Incarnation(3) && cluster.isVoter(machine.replica, of: ShardID(1)))

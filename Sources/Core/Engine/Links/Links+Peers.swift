@@ -101,7 +101,10 @@ extension Links {
     /// Closes connections whose other side sends no hello, or does not read its replies.
     func watchConnections() {
         for connection in connections.all where !connection.isClosing {
-            if case .outsider = connection.kind, now - connection.openedAt >= .seconds(5) { dismiss(connection) }
+            // A newcomer waits here until the directory has committed its incarnation.
+            if case .outsider = connection.kind, now - connection.heardAt >= Limits.longestRoundTrip {
+                dismiss(connection)
+            }
             if case .handshake = connection.kind {
                 // A network failure may have interrupted a handshake between two nodes. The other node dials meanwhile.
                 if connection.authority.node != nil {

@@ -58,18 +58,18 @@ final class CreditRouter: NodePart {
 
     private func isGood(_ peer: Peer) -> Bool { peer.heartbeat != nil && !peer.quality.isSlow(now: now) }
 
-    /// Credits finish work that is begun, so they have a share of a link that entries keep full.
+    /// Credits finish work that is begun, so they have a share of a link that entries keep full. A confirmation always
+    /// passes, because only confirmations stop the repeated batches that may fill the link.
     @discardableResult
     private func send(_ message: CreditMessage, to peer: Peer?) -> Bool {
-        guard let peer, peer.isConnected, case let room = peer.room, room > 0 || peer.creditRoom > 0 else {
-            return false
-        }
-        defer { peer.creditRoom -= room - peer.room }
-        let node = peer.node
+        guard let peer, peer.isConnected else { return false }
         switch message {
-        case .batch(let batch): links.sendFrame(.creditBatch, to: node) { $0.raw(batch.bytes.bytes) }
+        case .batch(let batch):
+            guard peer.room > 0 || peer.creditRoom > 0 else { return false }
+            links.sendFrame(.creditBatch, to: peer.node) { $0.raw(batch.bytes.bytes) }
+            peer.creditRoom -= batch.bytes.count
         case .confirmation(let confirmation):
-            links.sendFrame(.creditConfirmation, to: node) { confirmation.encode(into: &$0) }
+            links.sendFrame(.creditConfirmation, to: peer.node) { confirmation.encode(into: &$0) }
         }
         return true
     }

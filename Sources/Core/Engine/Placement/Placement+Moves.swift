@@ -53,6 +53,8 @@ extension Placement {
                 || (members.isLearner(member) && !wanted.contains(member.node))
         }
         if propose(obsolete.map { .remove($0) }) { return }
+        // The status advises emptying a disk that was replaced, so nothing moves to it.
+        let isReplaced = context.map.isReplaced
         let absent = wanted.filter { members.replica(on: $0) == nil }.compactMap(connected).filter { !isReplaced($0) }
         if propose(absent.map { .addLearner($0) }) { return }
         if !wanted.contains(me.node), handOver(group) { return }
@@ -63,11 +65,6 @@ extension Placement {
             if propose(unwanted.map { .remove($0) }) { return }
         }
         _ = propose(members.learners.filter { !isReplaced($0) && isReady($0, group) }.map { .promote($0) })
-    }
-
-    /// Whether the node has got a later incarnation. The status advises emptying such a disk, so nothing moves to it.
-    private func isReplaced(_ replica: ReplicaID) -> Bool {
-        replica.incarnation < context.map.incarnation(of: replica.node)
     }
 
     /// While a replica moves between two nodes of one machine, both vote for a moment. If the shard also lacks another

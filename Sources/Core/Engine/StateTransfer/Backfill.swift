@@ -82,7 +82,9 @@ final class Backfill: NodePart {
     /// - Parameter mayRequest: whether no more important work is in progress.
     func tick(mayRequest: @autoclosure () -> Bool) {
         guard let round, now >= due, !round.fetch.awaitsReply(over: links) else { return }
-        self.round!.fetch.skipAsked()
+        // A replica that a recovery has left out is removed after this round, so its silence must not count as a no.
+        let isLeftOut = round.fetch.asked.map(replicas.leftOutReplicas(of: round.shard.group).contains) ?? false
+        if !isLeftOut { self.round!.fetch.skipAsked() }
         if mayRequest() { requestNext() }
     }
 

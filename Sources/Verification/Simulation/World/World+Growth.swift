@@ -99,9 +99,7 @@ extension World {
     }
 
     /// Whether a node runs on a disk that has come back after the node was given a later incarnation.
-    func isReplaced(_ machine: Machine) -> Bool {
-        machine.replica.map { $0.incarnation < map.incarnation(of: machine.node) } ?? false
-    }
+    func isReplaced(_ machine: Machine) -> Bool { machine.replica.map(map.isReplaced) ?? false }
 
     /// Runs once in a simulated second. Sooner or later the operators empty a replaced disk, as the status tells them.
     func emptyReplacedDisks() {

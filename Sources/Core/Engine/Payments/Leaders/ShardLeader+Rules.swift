@@ -22,9 +22,10 @@ extension ShardLeader {
     }
 
     /// A slow directory gets the time for its election and its reply. Its disks are probably as slow as this shard's.
+    /// A very long commit says nothing about them: it was a stall, or the replay after a start.
     private var patience: MonotonicTime.Span {
         let delay = context.map.wanted(.directory).map(links.expectedDelay).max() ?? .zero
-        return RulesWatch.patience + (delay + commitTime) * 4
+        return RulesWatch.patience + (delay + min(commitTime, Limits.longestExpectedSync)) * 4
     }
 
     var rulesBlocker: Blocker? {
