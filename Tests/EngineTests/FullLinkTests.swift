@@ -160,6 +160,30 @@ struct FullLinkTests {
         #expect(batches == 1)
     }
 
+    @Test("a lost batch of credits is repeated in time, although later ones follow")
+    func lostCredits() throws {
+        let scenario = try Scenario()
+        let cluster = scenario.cluster
+        for machine in cluster.machines { cluster.slow(machine.node, Pace(milliseconds: 100)) }
+        cluster.run(milliseconds: 30_000)
+        let (source, destination, creditor) = try scenario.crossing()
+        let (from, to) = (try #require(cluster.leader(of: source)), try #require(cluster.leader(of: destination)))
+        try #require(from != to)
+        cluster.connect(scenario.client, to: from)
+        for number in 1...UInt64(6) {
+            _ = scenario.submit(scenario.payment(number, from: 0, to: creditor))
+            if number == 1 {
+                let sent = cluster.machine(from).engine?.metrics.creditBatchesSent
+                cluster.run(milliseconds: 190)
+                cluster.silent = [[from, to].sorted()]
+                try cluster.require(cluster.machine(from).engine?.metrics.creditBatchesSent != sent)
+                cluster.silent = []
+            }
+            cluster.run(milliseconds: 400)
+        }
+        #expect(cluster.confirmedBatches(from: source, to: destination) > 0)
+    }
+
     @Test("a shard with small entries gets its share of a link that another one keeps full")
     func smallEntriesOnAFullLink() throws {
         let scenario = try Scenario(shards: 4)

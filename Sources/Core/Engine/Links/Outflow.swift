@@ -9,7 +9,7 @@ import SuanpanClearingModel
 /// ```
 /// A *position* counts the bytes that were written to the connection since it was opened. Bytes that are on their way
 /// do not wait, so distance does not make a link full.
-struct Outflow {
+package struct Outflow {
     /// What may wait on a link that has carried nothing yet.
     private static let leastBytes = 4 << 10
     /// Beyond that, as much may wait as the link carries in so many heartbeat intervals. This is longer than
@@ -27,8 +27,10 @@ struct Outflow {
     /// Whether heartbeats are sent in this interval. They get at most half of a full link.
     private(set) var takesHeartbeats = true
 
+    package init() {}
+
     /// How many bytes may wait.
-    var limit: Int { Self.leastBytes + Self.intervals * max(pace, left - interval.left) }
+    package var limit: Int { Self.leastBytes + Self.intervals * max(pace, left - interval.left) }
 
     /// Whether the link, and not the senders, has set the pace at the last measurement.
     var hasBacklog: Bool { unsent >= limit / 2 }
@@ -40,12 +42,14 @@ struct Outflow {
     func room(at position: Int) -> Int { limit - (position - left) }
 
     /// - Parameter position: of the bytes that the node has taken from the engine. `unsent` of them still wait.
-    mutating func measure(position: Int, unsent: Int, now: MonotonicTime) {
+    package mutating func measure(position: Int, unsent: Int, now: MonotonicTime) {
         self.unsent = unsent
         // The kernel also counts the bytes that TLS adds.
         left = max(left, position - unsent)
         guard now >= interval.endsAt else { return }
-        let carried = left - interval.left
+        // A long loop iteration spans several intervals. As much may wait as left during that iteration, but no more.
+        let spanned = 1 + Int((now - interval.endsAt).nanoseconds / Limits.heartbeatInterval.nanoseconds)
+        let carried = (left - interval.left) / min(spanned, Self.intervals)
         // A link that has nothing left to send might have carried more. It is forgotten slowly what it did carry.
         pace = unsent > 0 ? (pace + carried) / 2 : max(carried, pace - pace / 16)
         interval = (now.next(multipleOf: Limits.heartbeatInterval), left)

@@ -12,7 +12,9 @@ import SuanpanLedger
 struct OutgoingProgress {
     /// The highest batch number that was sent to the destination's current leader. Zero means that nothing was sent.
     var sent = BatchNumber.zero
-    var lastSent = MonotonicTime(0)
+    /// When the oldest batch without a confirmation was sent, or the last confirmation came. Later batches do not move
+    /// this time, because the destination ignores them while an earlier one is missing (as in RFC 6298, section 5).
+    var waitsSince = MonotonicTime(0)
     /// The destination's leader when the batches were sent. If another node leads it, all unconfirmed batches are sent
     /// again.
     var target: NodeID?
@@ -22,6 +24,9 @@ struct OutgoingProgress {
     var stagedConfirmation = BatchNumber.zero
     /// The newest confirmation that waits for the next entry. It includes all earlier confirmations.
     var waitingConfirmation: CreditConfirmation?
+
+    /// The highest batch number whose confirmation has arrived at this leader. It may still wait for this shard's log.
+    var arrivedConfirmation: BatchNumber { waitingConfirmation?.cursor.number ?? stagedConfirmation }
 }
 
 /// What a leader remembers in memory about the credits from one other shard.

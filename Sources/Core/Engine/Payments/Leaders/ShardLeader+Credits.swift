@@ -26,20 +26,22 @@ extension ShardLeader {
     private func sendBatches(to destination: ShardID) {
         let slot = Int(destination.rawValue)
         let last = ledger.lastClosed(to: destination).number
-        guard last > ledger.confirmed(by: destination).number else { return }
+        let confirmed = ledger.confirmed(by: destination).number
+        guard last > confirmed else { return }
         let target = links.leaders[destination]?.node
-        if target != outgoing[slot].target || isOverdue(sentAt: outgoing[slot].lastSent, to: target) {
-            outgoing[slot].lastSent = now
+        if target != outgoing[slot].target || isOverdue(sentAt: outgoing[slot].waitsSince, to: target) {
+            outgoing[slot].waitsSince = now
             outgoing[slot].target = target
-            // A confirmation that has arrived may still wait for this shard's log.
-            outgoing[slot].sent = outgoing[slot].waitingConfirmation?.cursor.number ?? outgoing[slot].stagedConfirmation
+            outgoing[slot].sent = outgoing[slot].arrivedConfirmation
             outgoing[slot].way &+= 1
         }
         guard last > outgoing[slot].sent else { return }
         for batch in ledger.unconfirmedBatches(to: destination) where batch.number > outgoing[slot].sent {
             guard router.deliver(.batch(batch), way: outgoing[slot].way) else { return }
+            if outgoing[slot].sent <= max(confirmed, outgoing[slot].arrivedConfirmation) {
+                outgoing[slot].waitsSince = now
+            }
             outgoing[slot].sent = batch.number
-            outgoing[slot].lastSent = now
             context.metrics.creditBatchesSent += 1
         }
     }
@@ -97,6 +99,7 @@ extension ShardLeader {
         else { return }
         if let waiting = outgoing[slot].waitingConfirmation, waiting.cursor.number >= number { return }
         outgoing[slot].waitingConfirmation = confirmation
+        outgoing[slot].waitsSince = now
         isQuiet = false
     }
 
