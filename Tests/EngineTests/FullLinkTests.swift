@@ -215,27 +215,38 @@ struct FullLinkTests {
 
     @Test("confirmations pass links that repeated credits keep full in both directions")
     func confirmations() throws {
-        let scenario = try Scenario(shards: 4)
+        // Node 1 leads two shards, and node 4 the other two. Only these two nodes link the two halves.
+        var topology = ClusterTopology.sample(nodes: 6, shards: 4)
+        let (near, far) = ((1...3).map { NodeID($0) }, (4...6).map { NodeID($0) })
+        for place in 0...4 { topology.placements[place].nodes = place <= 2 ? near : far }
+        let scenario = try Scenario(EngineCluster(topology))
         let cluster = scenario.cluster
-        let slots = cluster.topology.slots
-        cluster.kill(NodeID(3))
-        try cluster.require(cluster.allGroupsAreLed)
+        let homes = scenario.participants.map(topology.slots.home)
+        func isNear(_ shard: ShardID) -> Bool { shard.rawValue <= 2 }
+        // A batch has a line for each creditor, so it takes many to fill a link.
+        let creditors = (13...1_200).map { ParticipantID($0) }
+        scenario.change(creditors.map { .participant(bank($0.rawValue)) })
         cluster.run(milliseconds: 500)
-        let banks = scenario.participants.indices
-        let shards = banks.map { slots.route(scenario.payment(1, from: $0, to: $0).id) }
+        cluster.partitions = Set(near.flatMap { one in far.map { [one, $0] } })
         for round in 0..<UInt64(8) {
-            for debtor in banks {
-                cluster.connect(scenario.client, to: try #require(cluster.leader(of: shards[debtor])))
-                let payments = (1...400).map { number in
-                    scenario.payment(round * 400 + number, from: debtor, to: Int(number) % banks.count, amount: 1)
-                }
-                _ = scenario.submit(payments.filter { $0.creditor != $0.id.debtor })
+            for debtor in homes.indices where homes.firstIndex(of: homes[debtor]) == debtor {
+                cluster.connect(scenario.client, to: try #require(cluster.leader(of: homes[debtor])))
+                let beyond = creditors.filter { isNear(topology.slots.home(of: $0)) != isNear(homes[debtor]) }
+                _ = scenario.submit(
+                    beyond.map { creditor in
+                        let number = round * 10_000 + UInt64(creditor.rawValue)
+                        var payment = scenario.payment(number, from: debtor, to: 0, amount: 1)
+                        payment.creditor = creditor
+                        return payment
+                    })
                 cluster.settle()
             }
+            cluster.run(milliseconds: 30)
         }
-        cluster.slow(NodeID(1), Pace(bytesPerSecond: 20_000))
-        let streams = Set(shards).flatMap { from in Set(shards).filter { $0 != from }.map { (from, $0) } }
-        cluster.expect(streams.allSatisfy { cluster.confirmedBatches(from: $0, to: $1) > 0 }, within: 120_000)
+        cluster.slow(near[0], to: [far[0]], Pace(bytesPerSecond: 20_000))
+        cluster.partitions.remove([near[0], far[0]])
+        let streams = Set(homes).flatMap { from in Set(homes).filter { isNear($0) != isNear(from) }.map { (from, $0) } }
+        cluster.expect(streams.allSatisfy { cluster.confirmedBatches(from: $0, to: $1) >= 8 }, within: 120_000)
     }
 
     @Test("credits get their share of a link that entries keep full")

@@ -9,7 +9,7 @@ import Testing
 struct LostFileTests {
     enum Loss: CaseIterable {
         case cutInBatch, cutBetweenBatches, emptied, zeroed, removed, removedWithSpare, twoRemoved
-        case cutBeforeSeal, removedBeforeFirstBatch
+        case cutAfterDamage, cutBeforeSeal, removedBeforeFirstBatch
     }
 
     private let shard = ShardID(1)
@@ -48,6 +48,9 @@ struct LostFileTests {
         switch loss {
         case .cutInBatch: cut(3, to: (12 << 10) + 500)
         case .cutBetweenBatches: cut(3, to: 12 << 10)
+        case .cutAfterDamage:
+            cut(3, to: 16 << 10)
+            harness.disk.overwrite(.segment(3), at: 12 << 10, with: repeatElement(0, count: 4 << 10))
         case .emptied: cut(3, to: 0)
         case .zeroed: harness.disk.overwrite(.segment(3), at: 0, with: repeatElement(0, count: 64 << 10))
         case .removed: harness.disk.delete(.segment(3))
@@ -99,22 +102,12 @@ struct LostFileTests {
         }
     }
 
-    @Test func aCutAfterAnUnreadableBatchIsALostEnd() throws {
-        cut(3, to: 16 << 10)
-        harness.disk.fault = { operation in
-            guard case .read(.segment(3), let offset, let count) = operation else { return nil }
-            return (Int(offset)..<Int(offset) + count).overlaps(12 << 10..<16 << 10) ? .unreadable : nil
-        }
-        #expect(try recovering(harness) == 3)
-    }
-
     @Test func whatLosesNoEndFencesNobody() throws {
         let last = harness.log.lastIndex(of: shard)
-        cut(3, to: harness.log.lastAddress.offset + 4_096)
         cut(2, to: 20_000)
         for name in [FileName.segment(1), .spareSegment] { harness.disk.delete(name) }
         #expect(try recovering(harness) == 0 && harness.log.lastIndex(of: shard) == last)
-        #expect(harness.disk.bytes(.segment(3)).count == 64 << 10 && !harness.log.holes(of: shard).isEmpty)
+        #expect(!harness.log.holes(of: shard).isEmpty)
     }
 
     @Test("no crash during a change of segments looks like a loss", arguments: [false, true])

@@ -149,6 +149,7 @@ struct RaftPaceTests {
     @Test("a shard does not return to a preferred leader with a slow disk or a wrong clock", arguments: 0...2)
     func preferredLeader(fault: Int) {
         let slow = SlowGroup(RaftOperationTests.busy(preferred: NodeID(2)))
+        slow.run(.seconds(1))
         if fault == 1 { slow.syncTimes[2] = .seconds(1) }
         if fault == 2 { slow.group.setClock(2, offsetMicros: 5_000_000) }
         slow.run(.seconds(11))
@@ -226,6 +227,21 @@ struct RaftPaceTests {
             slow.run(.seconds(1))
         }
         #expect(slow.hasReadyLeader && slow.group[leader].term == term && term <= Term(2))
+    }
+
+    @Test("a leader whose quorum is steadily slow stays, although an idle voter beyond its reach seems fast")
+    func idleVoterBeyondReach() {
+        let slow = SlowGroup(RaftOperationTests.busy(5))
+        slow.group.crash(replica(3))
+        slow.run(.seconds(1))
+        slow.syncTimes = [4: .milliseconds(1_500), 5: .milliseconds(1_500)]
+        slow.cuts = [[1, 5], [2, 5]]
+        for round in 0..<5 {
+            slow.group.propose(1, "\(round)")
+            slow.run(.seconds(2))
+            slow.cuts = [[1, 5]]
+        }
+        #expect(slow.group.leader == replica(1) && slow.group[1].term == Term(1))
     }
 
     @Test("a leader with a slow disk stays, if the voter that only its follower reaches is far away")

@@ -188,6 +188,8 @@ struct EpochTests {
         cluster.kill(Self.one)
         try cluster.require(cluster.census?.map.shards(of: Self.one).isEmpty == true, within: 10_000)
         try scenario.awaitRest()
+        // Otherwise the replicas of the lost nodes would soon move back to node 1.
+        try scenario.perform(.deadAfter(seconds: 600))
         let lost = [Self.three, NodeID(4)]
         for node in lost + [Self.two] { cluster.kill(node) }
         damage(scenario.machine(2).disk)
@@ -204,9 +206,10 @@ struct EpochTests {
         leftOut.delaysDisk = { if case .read = $0 { true } else { false } }
         cluster.run(milliseconds: 10_000)
         try #require(chosen.engine?.missingEntries.contains { $0.entries > 0 } == true)
+        #expect(!chosen.has(.backfillEnds))
         leftOut.delaysDisk = { _ in false }
         cluster.performDelayed(leftOut)
-        cluster.expect(chosen.engine?.missingEntries.allSatisfy { $0.entries == 0 } == true, within: 40_000)
+        cluster.expect(chosen.engine?.missingEntries.allSatisfy { $0.entries == 0 } == true)
     }
 
     @Test("copies the runs of a replica that it leaves out, before that one is removed")

@@ -115,6 +115,24 @@ struct SortedRunTests {
         #expect(decisions[1].index == passing[0].index && decisions[2].outcome == .refundExceeded)
     }
 
+    @Test("are refused at once if their page has not come when the leadership ends")
+    func stalledPage() throws {
+        let runs = try SortedRunScenario()
+        let (scenario, cluster) = (runs.scenario, runs.cluster)
+        let old = try runs.payLongAgo()
+        let leader = try runs.leader
+        leader.delaysDisk = { if case .read(.run, _, _) = $0 { true } else { false } }
+        let request = scenario.submit([old.records[0]])
+        cluster.run(milliseconds: 100)
+        try #require(scenario.client.refusals[request] == nil && scenario.client.decisions[request] == nil)
+        leader.holdsDisk = true
+        _ = scenario.submit(runs.payments([41]))
+        cluster.expect(scenario.client.refusals[request]?.code == .notLeader, within: 2_000)
+        (leader.holdsDisk, leader.delaysDisk) = (false, { _ in false })
+        cluster.performDelayed(leader)
+        try runs.expectKnown(old)
+    }
+
     @Test("come to a wiped node, which can lead when it is whole")
     func wiped() throws {
         let runs = try SortedRunScenario { configuration in

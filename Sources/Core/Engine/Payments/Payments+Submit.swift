@@ -127,7 +127,7 @@ extension Payments {
         }
         let facts = facts(for: records, &search, leader)
         guard !search.isUnreadable else { return refuseUnreadable(request, Slab(copying: records), search) }
-        guard !search.needsDisk else { return readPages(for: request, Slab(copying: records), search) }
+        guard !search.needsDisk else { return readPages(for: request, Slab(copying: records), search, leader) }
         add(CollectionOfOne(request), records, facts, to: leader)
     }
 
@@ -156,12 +156,18 @@ extension Payments {
     }
 
     @inline(never)
-    private func readPages(for request: PendingRequest, _ records: Slab, _ search: SortedRunSearch) {
-        pageReads.read(search, for: request) { [unowned self] search in
-            let shard = search.shard
+    private func readPages(
+        for request: PendingRequest, _ records: Slab, _ search: SortedRunSearch, _ leader: ShardLeader
+    ) {
+        let number = leader.awaitingPages.next
+        leader.awaitingPages.next += 1
+        leader.awaitingPages.requests[number] = request
+        pageReads.read(search, for: request) { [unowned self, weak leader] search in
+            // The end of the leadership has refused the request already.
+            guard let leader, leader.awaitingPages.requests.removeValue(forKey: number) != nil else { return }
             guard !search.isUnreadable else { return refuseUnreadable(request, records, search) }
-            guard let leader = leader(of: shard.shard), phase == .running, !replicas.isDiskFull else {
-                return refuseQueued(request, of: shard, .notLeader)
+            guard leader.isReady, phase == .running, !replicas.isDiskFull else {
+                return refuseQueued(request, of: search.shard, .notLeader)
             }
             withExtendedLifetime(records) { admit(request, records.bytes, search, to: leader) }
         }

@@ -8,8 +8,6 @@ import SuanpanFileFormats
 enum LogEnding: Equatable {
     /// The log continues in its newest segment.
     case open
-    /// The newest segment has lost only space that was not used yet.
-    case short
     /// The node has stopped between the seal and the renaming of the spare, whose file has this size.
     case sealed(spareSize: Int)
     /// Log records may be gone. The log leaves the newest segment as it is, and continues in the one with this number.
@@ -26,16 +24,11 @@ enum LogEnding: Equatable {
         } else if isSealed || spare?.number ?? 0 > next {
             // The missing segment keeps its number, so the gap stays visible.
             self = .lost(next: max(next + 1, spare?.number ?? 0))
-        } else if newest.isErased(resolution) {
+        } else if newest.isErased(resolution) || newest.fileSize < newest.size {
+            // A short file may seem to end with unused space. But so does one whose last batch before the cut is damaged.
             self = .lost(next: next)
-        } else if newest.fileSize >= newest.size {
-            self = .open
         } else {
-            // Only an unused block after the last batch shows that nothing followed. An unreadable one may be a batch.
-            let isEndVisible =
-                !resolution.hasTornTail && newest.fileSize >= resolution.end + FileFormat.alignment
-                && newest.unreadableEnd <= resolution.end
-            self = isEndVisible ? .short : .lost(next: next)
+            self = .open
         }
     }
 }

@@ -59,7 +59,7 @@ extension NodeLog {
         case .sealed(let size): if size == spare.size, let header = replay.spare { spare.adopt(header) }
         // A spare with a later number shows the loss too.
         case .lost(let next) where replay.spare?.number == next: break
-        case .open, .short, .lost: disk.emit(.remove(.spareSegment), .background, .ignore)
+        case .open, .lost: disk.emit(.remove(.spareSegment), .background, .ignore)
         }
         batches = WriteBatchesInFlight(generation: replay.highestGeneration + 1, lastNumber: replay.lastBatch)
         if active.number == 0 {
@@ -95,10 +95,6 @@ extension NodeLog {
 
     mutating func identityNamed() {
         durableVersion = requiredVersion
-        if active.ending == .short {
-            disk.emit(.preallocate(.segment(active.number), bytes: UInt64(active.size)), .write, .logWrite)
-            segments.note(fileSize: active.size, of: active.number)
-        }
         // Log replay may have read bytes that were only in the page cache, because the process before died before its
         // sync. Sync them now, before the log relies on them.
         disk.emit(.sync(.segment(active.number)), .write, .recoveredSynced)
@@ -111,7 +107,7 @@ extension NodeLog {
         if active.end == FileHeader.bytes { active.opening |= WriteBatchHeader.segmentOpeningFlag }
         prepareSpare()
         switch active.ending {
-        case .open, .short: return flush()
+        case .open: return flush()
         case .sealed: roll = .draining
         case .lost:
             segments.seal(nil)

@@ -63,8 +63,6 @@ struct SegmentReader {
     /// `patchwork` contains the blocks that were read so far.
     private var isPatching = false
     private var patchwork: [UInt8] = []
-    /// The end of the last block that the device could not read. The scan has taken such blocks for zeros.
-    private(set) var unreadableEnd = 0
     /// Regions without a valid batch header in which the reader still has to look for log records.
     private var regions: [Resolution.Region] = []
 
@@ -215,7 +213,6 @@ struct SegmentReader {
             let bytes = block.map { Array($0.bytes) } ?? []
             patchwork += bytes
             patchwork += repeatElement(0, count: FileFormat.alignment - bytes.count)
-            if block == nil { unreadableEnd = windowStart + patchwork.count }
         }
         isPatching = patchwork.count < min(SegmentScan.window, size - windowStart)
         if isPatching {

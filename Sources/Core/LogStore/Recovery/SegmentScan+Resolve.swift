@@ -10,8 +10,6 @@ struct Resolution {
     /// Regions without a valid batch header. The reader still has to look for log records in them.
     var regions: [Region] = []
     var isDamaged = false
-    /// Whether a later batch begins at `end` or behind it.
-    var hasTornTail = false
 
     struct Region {
         var offset: Int
@@ -55,7 +53,6 @@ extension SegmentScan {
             guard synced > here, let later else { break }
             lose(from: result.end, to: later.header, &result)
         }
-        result.hasTornTail = batches[next...].contains { $0.header.number > result.lastBatch }
         if isSealed, result.end != limit {
             result.items.append(.damage(offset: result.end, shards: .all, hardShards: .all))
             result.isDamaged = true

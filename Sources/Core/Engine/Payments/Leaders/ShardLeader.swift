@@ -64,6 +64,8 @@ final class ShardLeader: NodePart {
     private(set) var commitTime: MonotonicTime.Span
     /// Whether entries wait for full links, so that new payments are refused.
     var waitsForLinks = false
+    /// The requests that wait for pages of sorted runs, by a number that rises with each of them.
+    var awaitingPages: (next: UInt64, requests: [UInt64: PendingRequest]) = (0, [:])
 
     init(
         of replica: ClearingShard, _ context: NodeContext, _ links: Links, _ replicas: Replicas,
@@ -162,6 +164,10 @@ final class ShardLeader: NodePart {
         for request in inDoubt { refuse(request, inDoubt: true) }
         proposed.removeAll()
         refuseUnproposed()
+        // A stalled disk may have ended this leadership, and then the pages do not come.
+        for (_, request) in exchange(&awaitingPages.requests, with: [:]).sorted(by: { $0.key < $1.key }) {
+            refuse(request, inDoubt: false)
+        }
     }
 
     /// Refuses the requests that are not proposed to Raft yet, and forgets the sections that were prepared with them.

@@ -20,8 +20,7 @@ final class ClearingShard {
     var areMemtablesBehind = false
     /// When this replica has applied its last entry; `nil` = its state is from a checkpoint or a snapshot.
     private(set) var appliedAt: MonotonicTime?
-    /// The undecided records of clients, by account. A request that waits for a page of a sorted run keeps its share
-    /// when the leadership ends, so `ShardLeader` cannot have this.
+    /// The undecided records of clients, by account.
     var queue = Shares(limit: Limits.shardQueueRecords)
     /// The decisions of the last applied entry.
     var decisions: [Decision] = []
