@@ -224,6 +224,23 @@ struct AdmissionTests {
         world.step(300)
         #expect(world.cluster.publisher(of: ShardID(1))?.node == replicas[isSilent ? 2 : 1])
     }
+
+    @Test(arguments: [true, false])
+    func aFeedThatMovesToAnIdleConnectionStaysOnlyIfTheNodeReplies(isSilent: Bool) throws {
+        var world = World(shards: 1, after: 3)
+        let replicas = world.cluster.map.wanted(ShardID(1)).map(world.position)
+        world.subscribe(from: 1)
+        world.step(20)
+        world.cluster.nodes[replicas[1]].isPaused = isSilent
+        for _ in 0..<4 {
+            world.cluster.publish([], of: ShardID(1), next: 1)
+            world.step(1_000)
+        }
+        try #require(world.cluster.publisher(of: ShardID(1))?.node == replicas[0])
+        world.kill(replicas[0])
+        world.step(500)
+        #expect(world.cluster.publisher(of: ShardID(1))?.node == replicas[isSilent ? 2 : 1])
+    }
 }
 
 extension World {

@@ -118,6 +118,17 @@ struct SlowLinkTests {
         #expect(term == before && cluster.machine(followers[0]).engine?.slowPeers == [leader])
     }
 
+    @Test("keeps its shard if the good link leads to a stalled disk")
+    mutating func stalledSuccessor() {
+        let before = term
+        cluster.machine(followers[1]).holdsDisk = true
+        pay(seconds: 1)
+        cluster.partitions = [[leader, followers[1]].sorted()]
+        cluster.slow(leader, to: [followers[0]], Pace(milliseconds: 100))
+        pay(seconds: 5)
+        #expect(term == before && cluster.machine(followers[0]).engine?.slowPeers == [leader])
+    }
+
     @Test("is not one in a city that has always been far away", arguments: [60, 100] as [UInt64])
     mutating func distantCity(milliseconds: UInt64) throws {
         for machine in cluster.machines { cluster.kill(machine.node) }

@@ -94,6 +94,11 @@ extension ClientCore {
             return
         }
         if connections[index].inflight == 0 { connections[index].lastProgress = now }
+        // An idle connection to a machine without power still looks ready. A live node replies to the ping at once.
+        if now - nodes[node].lastHeard > configuration.silentFeed {
+            nodes[node].missedAt = now
+            ping(on: index, now)
+        }
         streams[at].connection = index
         streams[at].attempt += 1
         let subscription = streams[at].subscription

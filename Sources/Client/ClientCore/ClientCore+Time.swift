@@ -134,7 +134,7 @@ extension ClientCore {
         }
     }
 
-    private mutating func ping(on index: Int, _ now: MonotonicTime) {
+    mutating func ping(on index: Int, _ now: MonotonicTime) {
         ClusterRequest().encode(request: MapWatch.request, into: &outputs[index])
         markDirty(index)
         connections[index].pingedAt = now

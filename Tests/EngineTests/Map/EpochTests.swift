@@ -179,8 +179,8 @@ struct EpochTests {
         cluster.expect(scenario.machine(3).engine?.map.lineage.newest == real)
     }
 
-    /// Node 4 replaces node 1. Then nodes 3 and 4 are lost, and `damage` hits the disk of node 2. The recovery continues
-    /// with node 2, and leaves node 1 out.
+    /// Node 4 replaces node 1. Then nodes 3 and 4 are lost, and `damage` hits the disk of node 2. The recovery
+    /// continues with node 2, and leaves node 1 out.
     private func leaveOutNodeOne(_ scenario: Scenario, damage: (MemoryDisk) -> Void) throws {
         let cluster = scenario.cluster
         try scenario.addNodes()

@@ -21,8 +21,11 @@ extension Placement {
         {
             return
         }
-        let successors = group.memberNodes.filter {
-            handicap(of: $0) == .none && leader.quality.lagsFarMore(than: links.peer($0)?.quality.lag)
+        // A good link to a slow disk makes no better quorum.
+        let slowestSync = max(Limits.leaderSyncWarning, leader.syncTime)
+        let successors = group.memberNodes.filter { node in
+            guard let peer = links.peer(node), peer.syncTime <= slowestSync else { return false }
+            return handicap(of: node) == .none && leader.quality.lagsFarMore(than: peer.quality.lag)
         }
         guard !successors.isEmpty else { return }
         challenged[group.shard] = (leader.node, group.raft.term, now)

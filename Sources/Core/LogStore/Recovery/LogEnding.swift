@@ -25,7 +25,7 @@ enum LogEnding: Equatable {
             // The missing segment keeps its number, so the gap stays visible.
             self = .lost(next: max(next + 1, spare?.number ?? 0))
         } else if newest.isErased(resolution) || newest.fileSize < newest.size {
-            // A short file may seem to end with unused space. But so does one whose last batch before the cut is damaged.
+            // A short file may seem to end with unused space. But a damaged batch before the cut looks the same.
             self = .lost(next: next)
         } else {
             self = .open

@@ -85,7 +85,13 @@ extension World {
             shard, majority.map { sample(of: shard, $0) }, disturbedAt: service.disturbedAt, at: now)
         checker.report(MajorityCommits.self, details)
         let isSettled = checker.majorityCommits.settlesAt(shard).map { now >= $0 } ?? false
-        let time = isSettled ? majority.flatMap(paymentTime) : nil
+        var time = isSettled ? majority.flatMap(paymentTime) : nil
+        // A new leader that cannot reach the directory's leader first waits for it (`RulesWatch.patience`).
+        if let one = leader(of: shard), let other = leader(of: .directory), network.isPartitioned(one, other),
+            let pace = majority?.pace, pace > 100_000
+        {
+            time = time.map { $0 + 2_000_000 + 8 * pace }
+        }
         if time != paymentTimes[shard] { service.excuse(shard) }
         paymentTimes[shard] = time
     }
