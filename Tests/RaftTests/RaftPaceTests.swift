@@ -255,6 +255,16 @@ struct RaftPaceTests {
         #expect(slow.group.leader == replica(1))
     }
 
+    @Test("a leader with a slow disk stays, if its quick followers do not reach each other")
+    func followersApart() {
+        let slow = SlowGroup(RaftOperationTests.busy())
+        slow.cuts = [[2, 3]]
+        slow.syncTimes[1] = .seconds(2)
+        slow.group.propose(1, "x")
+        slow.run(.seconds(5))
+        #expect(slow.group.leader == replica(1) && slow.group[1].term == Term(1))
+    }
+
     @Test("a leader with a slow disk gives way only to a follower that can lead")
     func unfitSuccessor() {
         let slow = SlowGroup(RaftOperationTests.busy())

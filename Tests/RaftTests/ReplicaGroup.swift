@@ -75,7 +75,10 @@ final class ReplicaGroup {
             group: Self.group, me: node.id, recovered: node.disk.recovered(fence: fence, holeIndex: holeIndex),
             preferred: preferred, seed: seed &* 1_000 &+ UInt64(node.id.node.rawValue) &* 100 &+ node.starts,
             now: node.now)
-        nodes[position].raft?.paces = genesis.voters.filter { $0 != node.id }.map { PeerPace(node: $0.node) }
+        nodes[position].raft?.paces = genesis.voters.filter { $0 != node.id }.map { peer in
+            let others = genesis.voters.filter { $0 != peer }
+            return PeerPace(node: peer.node, links: others.map { PeerPace.Link(node: $0.node, time: .zero) })
+        }
     }
 
     // MARK: - Looking

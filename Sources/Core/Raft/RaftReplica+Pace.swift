@@ -125,11 +125,12 @@ extension RaftReplica {
             return voters.contains(follower.replica) && pace.mayVote && isResponsive(follower)
                 && (pace.roundTrip + pace.syncTime) * Self.betterFactor < wait
         }
-        let known = fast.count + (voters.contains(me) && syncAge * Self.betterFactor < wait ? 1 : 0)
+        let own = voters.contains(me) && syncAge * Self.betterFactor < wait ? 1 : 0
         let unreached = voters.filter { voter in voter != me && !paces.contains { $0.node == voter.node } }
         let better = fast.filter { follower in
             let links = pace(of: follower.replica).links.filter { $0.time * Self.betterFactor < wait }.map(\.node)
-            return known + unreached.count { links.contains($0.node) } >= memberships.current.quorum
+            let reached = (fast.map(\.replica) + unreached).count { $0 == follower.replica || links.contains($0.node) }
+            return own + reached >= memberships.current.quorum
         }
         return better.filter(maySucceed).max { $0.match < $1.match }?.replica
     }
