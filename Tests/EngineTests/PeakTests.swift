@@ -65,6 +65,23 @@ struct PeakTests {
         #expect(scenario.decide(requests[0].accepting)?.outcome == .debtorTimeout, "the deadline has become longer")
     }
 
+    @Test func noBankIsOfflineForARequestThatALongStallHasKeptFromIt() throws {
+        let scenario = try Scenario(shards: 1)
+        let cluster = scenario.cluster
+        _ = try scenario.pay(900...900)
+        let requests = (1...2).map { scenario.payment($0, from: 0, to: 1).withAuthorisation(timeout: 10) }
+        for machine in cluster.machines { machine.holdsDisk = true }
+        scenario.submit(requests[0])
+        cluster.run(milliseconds: 10_000)
+        for machine in cluster.machines {
+            machine.holdsDisk = false
+            cluster.releaseDisk(machine)
+        }
+        cluster.run(milliseconds: 200)
+        #expect(scenario.decide(requests[0].accepting)?.outcome == .debtorTimeout)
+        #expect(scenario.decide(requests[1])?.outcome == .reserved)
+    }
+
     @Test func everyReplyHasTheDelayOfThePromptBanks() throws {
         let scenario = try Scenario(shards: 1)
         _ = try scenario.pay(900...900)

@@ -146,6 +146,44 @@ struct RaftPaceTests {
         #expect(slow.hasReadyLeader)
     }
 
+    @Test("a replica yields to its rival in the second round of a slow election too")
+    func rivalsInASecondRound() {
+        let slow = SlowGroup(RaftOperationTests.busy(5))
+        for node in 2...5 as ClosedRange<UInt32> { slow.delays[node] = .seconds(1) }
+        let candidacy = RaftMessage.Candidacy(lastIndex: slow.group[1].lastIndex, lastTerm: Term(1), transfer: false)
+        func preVote(from: UInt32, to: UInt32) {
+            slow.group.deliver(
+                RaftMessage(
+                    group: slow.group[to].group, from: replica(from), to: replica(to), term: Term(2),
+                    body: .preVote(candidacy)))
+        }
+        slow.group.crash(replica(1))
+        slow.run(.milliseconds(20))
+        slow.group.act(replica(3)) { $0.peerLost(NodeID(1), now: $1, &$2) }
+        preVote(from: 2, to: 3)
+        slow.group.tick(replica(3), after: .seconds(10))
+        for _ in 0..<100 where slow.group[3].role == .follower {
+            slow.group.tick(replica(3), after: .milliseconds(50))
+        }
+        #expect(slow.group[3].role == .preCandidate)
+        preVote(from: 2, to: 3)
+        #expect(slow.group[3].role == .follower)
+    }
+
+    @Test("a candidate whose disk is stalled does not end the campaign of another replica")
+    func stalledCandidate() {
+        let group = RaftOperationTests.busy()
+        func deliver(_ body: RaftMessage.Body, from: UInt32, term: Term) {
+            group.deliver(
+                RaftMessage(group: group[2].group, from: replica(from), to: replica(2), term: term, body: body))
+        }
+        deliver(.timeoutNow, from: 1, term: Term(1))
+        group.network.removeAll()
+        deliver(
+            .preVote(.init(lastIndex: group[3].lastIndex, lastTerm: Term(1), transfer: false)), from: 3, term: Term(2))
+        #expect(group[2].role == .candidate && group.network.isEmpty)
+    }
+
     @Test("a shard does not return to a preferred leader with a slow disk or a wrong clock", arguments: 0...2)
     func preferredLeader(fault: Int) {
         let slow = SlowGroup(RaftOperationTests.busy(preferred: NodeID(2)))

@@ -235,6 +235,8 @@ extension RaftReplica {
         }
         let couldVote = message.term > term || (leader == nil && (vote == nil || vote == message.from))
         guard mayVote, couldVote, !leaderIsLive, isUpToDate(candidacy), !isRival(message, candidacy) else {
+            // The refusal would end the sender's campaign for a term that a stalled disk may never store.
+            if role == .candidate, !hardStateIsDurable { return }
             send(.preVoteReply(granted: false), to: message.from, &effects)
             if leaderIsLive, role == .follower { refusedPreVote = (message, candidacy, now) }
             overtake(candidacy)
@@ -245,9 +247,10 @@ extension RaftReplica {
             return
         }
         send(.preVoteReply(granted: true), to: message.from, term: message.term, &effects)
-        // A replica that cannot win asks again and again. A slow election could not finish between two of its requests.
-        guard message.term > yieldedIn || electionDelay == .zero else { return }
-        yieldedIn = message.term
+        // A replica that reaches no quorum asks again and again, and a slow election could not finish between two of
+        // its requests. A replica that takes part in that election asks once in each round.
+        let grantedBefore = preVoteGrantedAt.updateValue(now, forKey: message.from)
+        if let grantedBefore, (now - grantedBefore) * 2 < electionDelay { return }
         isElecting = true
         if role == .preCandidate { role = .follower }
         if role == .follower {

@@ -86,8 +86,8 @@ package struct RaftReplica: Sendable {
     var isElecting = false
     /// When that election has last waited for a slow sync.
     var awaitedSyncAt: MonotonicTime?
-    /// The last term for which this replica has granted a pre-vote.
-    var yieldedIn = Term.zero
+    /// When this replica has last granted a pre-vote to each of the others.
+    var preVoteGrantedAt: [ReplicaID: MonotonicTime] = [:]
 
     // Trust
     package internal(set) var fence: Fence {

@@ -7,9 +7,9 @@ import SuanpanClearingModel
 extension ShardLeader {
     /// The most payments that are ended at a time. The rest follows as soon as these have ended.
     private static let records = 4_096
-    /// How long a new leader waits. While the shard had no leader, banks could not respond. Their responses come first
-    /// now, so nobody takes the banks for silent.
-    private static let grace = MonotonicTime.Span.seconds(1)
+    /// How long a leader waits after its election, or after a stall of its shard. Until then banks could not respond.
+    /// Their responses come first now, so nobody takes the banks for silent.
+    static let grace = MonotonicTime.Span.seconds(1)
 
     /// In microseconds: how long after its deadline a slow shard ends a payment.
     private static let longestHold: UInt64 = 3_000_000
@@ -33,7 +33,7 @@ extension ShardLeader {
 
     func endOverdue() {
         guard ledger.reservationCount > 0, !isEndingOverdue, now - overdueCheckedAt >= Limits.expiryInterval,
-            now - (group.leaderSince ?? now) >= Self.grace, group.mayStamp(in: context)
+            now - resumedAt >= Self.grace, group.mayStamp(in: context)
         else { return }
         let room = min(Self.records, sequence.recordRoom - open.records)
         // An expiry puts a silent bank offline. While the shard itself is slow, the bank's late response gets the time

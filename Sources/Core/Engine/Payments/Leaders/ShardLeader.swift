@@ -59,6 +59,8 @@ final class ShardLeader: NodePart {
     /// Whether this leader has records in flight that end overdue payments, and when it last checked for such payments.
     var isEndingOverdue = false
     var overdueCheckedAt = MonotonicTime(0)
+    /// When this leadership began, or when the shard last went on after a stall. See `endOverdue`.
+    private(set) var resumedAt: MonotonicTime
     var responseDelay = ResponseDelay()
     /// How long this leader's last applied entry took; at first, the empty entry of its term.
     private(set) var commitTime: MonotonicTime.Span
@@ -79,7 +81,8 @@ final class ShardLeader: NodePart {
         group = replica.group
         ledger = replica.ledger
         sequence = ledger.sequence
-        commitTime = context.now - (replica.group.leaderSince ?? context.now)
+        resumedAt = replica.group.leaderSince ?? context.now
+        commitTime = context.now - resumedAt
         timeouts = TimeoutClock(ledger.lastLedgerTime, appliedAt: replica.appliedAt ?? context.now)
         outgoing = Array(repeating: OutgoingProgress(), count: ledger.shardCount + 1)
         incoming = Array(repeating: IncomingProgress(), count: ledger.shardCount + 1)
@@ -136,6 +139,7 @@ final class ShardLeader: NodePart {
         }
         proposed.removeFirst()
         queuedRecords -= sealed.records
+        if now - sealed.closedAt > Self.grace + commitTime * 2 { resumedAt = now }
         commitTime = now - sealed.closedAt
         context.metrics.commitTime.add(commitTime)
         return sealed.requests
