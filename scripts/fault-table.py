@@ -35,6 +35,8 @@ FAULTS = [
     "slow: {node: 1, bandwidth: 100KB}",
     "slow: {from: 1, to: [2, 3], one-way: true, bandwidth: 100KB}",
     "slow: {from: 1, to: 2, bandwidth: 100KB}",
+    "slow: {clients: 1, bandwidth: 37KB}",
+    "slow: {clients: 1, delay: 500ms}",
     f"disk: {{node: 1, stall: {SECONDS}s}}",
     "disk: {node: 1, slow: 200ms}",
     "disk: {node: 1, full: true}",
@@ -61,11 +63,11 @@ def visit(program, cluster, run):
     return f"{seconds:.1f} s"
 
 
-def measure(program, fault, folder):
+def measure(program, fault, cluster, folder):
     """Returns the cells of a fault's row, and whether its run was valid."""
     length = "" if "stall" in fault else f", for: {SECONDS}s"
     (folder / "fault.yaml").write_text(
-        "version: 1\nname: one-fault\ncluster: {nodes: 3, shards: 3}\nload: {rate: 2000, steady: 2s}\n"
+        f"version: 1\nname: one-fault\ncluster: {{{cluster}}}\nload: {{rate: 2000, steady: 2s}}\n"
         f"faults:\n  - {{at: 2s, {fault}{length}}}\n")
     command = [program, "chaos", "run", "fault.yaml", "--out", "run", "--json"]
     with subprocess.Popen(command, cwd=folder, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as run:
@@ -93,6 +95,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("program", type=os.path.abspath)
     parser.add_argument("words", nargs="*", default=[""])
+    parser.add_argument("--cluster", default="nodes: 3, shards: 3", help="another cluster, as a scenario gives it")
     options = parser.parse_args()
     faults = [fault for fault in FAULTS if any(word in fault for word in options.words)]
     if not faults or not os.access(options.program, os.X_OK):
@@ -102,7 +105,7 @@ def main():
     for fault in faults:
         with tempfile.TemporaryDirectory(prefix="faults-", dir=os.getcwd()) as folder:
             os.environ["XDG_STATE_HOME"] = folder
-            cells, is_valid = measure(options.program, fault, Path(folder))
+            cells, is_valid = measure(options.program, fault, options.cluster, Path(folder))
         print("|", " | ".join(cells), "|", flush=True)
         failed += not is_valid
     if failed:

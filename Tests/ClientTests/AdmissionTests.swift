@@ -208,6 +208,17 @@ struct AdmissionTests {
         #expect(world.cluster.publisher(of: ShardID(1)).map { $0.node != silent } == true)
     }
 
+    @Test func aClientLeavesANodeWhoseOutputIsLateAlthoughItStillHearsIt() throws {
+        var world = World(shards: 1, after: 3)
+        world.subscribe(from: 1)
+        world.step(20)
+        let late = try #require(world.cluster.publisher(of: ShardID(1))?.node)
+        world.cluster.publish([], of: ShardID(1), next: 1)
+        world.reportMissed(late, isLate: true)
+        world.step(100)
+        #expect(world.cluster.publisher(of: ShardID(1)).map { $0.node != late } == true)
+    }
+
     @Test(arguments: [true, false])
     func aFeedThatMovesToAMissedNodeStaysOnlyIfTheNodeReplies(isSilent: Bool) throws {
         var world = World(shards: 1, after: 3)
@@ -245,9 +256,12 @@ struct AdmissionTests {
 
 extension World {
     /// The other nodes tell the client that they miss this one.
-    func reportMissed(_ node: Int) {
+    func reportMissed(_ node: Int, isLate: Bool = false) {
         var writer = WireWriter()
-        writer.frame(.suspicion, request: 0) { $0.id(NodeID(UInt32(node + 1))) }
+        writer.frame(.suspicion, request: 0) {
+            $0.id(NodeID(UInt32(node + 1)))
+            if isLate { $0.u8(1) }
+        }
         for connection in open where position(core.node(of: ConnectionID(connection)).id) != node {
             cluster.replies.append((connection, writer.bytes))
         }

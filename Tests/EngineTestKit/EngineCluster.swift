@@ -191,6 +191,7 @@ package final class EngineCluster {
             advancePipes(by: .milliseconds(5))
             for machine in machines {
                 measureLinks(of: machine, all: true)
+                machine.engine?.measureClients(now: now) { machine.clients[$0]?.undeliveredBytes ?? 0 }
                 machine.engine?.tick(now: now, wall: wall(of: machine))
             }
             settle()

@@ -11,6 +11,12 @@ package final class TestClient {
     package var frames: [(FrameHeader, [UInt8])] = []
     /// Unless it is `nil`, this collects the bytes that come back, for a test that passes them on.
     package var unread: [UInt8]?
+    /// While set, its node is told that none of the output has been delivered.
+    package var isLate = false
+    /// While set, its node is told that the last write is on its way, with the 22 bytes that TLS adds.
+    package var isAcknowledgedLater = false
+    private var lastWrite = 0
+    var undeliveredBytes: Int { isLate ? 1 << 30 : isAcknowledgedLater ? lastWrite + 22 : 0 }
     private var decoder = FrameDecoder()
 
     package init(_ roles: [CertificateHolder]) { authority = Authority(roles: roles) }
@@ -25,6 +31,7 @@ package final class TestClient {
 
     package func received(_ bytes: [UInt8]) {
         unread? += bytes
+        lastWrite = bytes.count
         bytes.withUnsafeBytes { raw in
             _ = decoder.feed(raw) { header, body in
                 frames.append((header, Array(body)))

@@ -55,7 +55,7 @@ struct ClientReachTests {
         #expect(cluster.leader(of: shard) == follower && cluster.machine(leader).has(.unreachedByClients))
         #expect(sendRequest(all, seconds: 15) == 0)
         _ = clients(1, 2, 3, at: leader)
-        cluster.expect(cluster.leader(of: shard) == leader)
+        cluster.expect(cluster.leader(of: shard) == leader, within: 13_000)
     }
 
     @Test("is not one that is idle, or that hears as many participants as it misses")
@@ -88,6 +88,76 @@ struct ClientReachTests {
         #expect(sendRequest(clients(1, at: follower), seconds: 6) == 0)
     }
 
+    @Test("gives way if its output reaches most participants late, and returns ever more rarely")
+    func lateOutput() throws {
+        var returns: [Int] = []
+        for second in stride(from: 0, to: 240, by: 4) {
+            guard cluster.leader(of: shard) == leader else {
+                cluster.run(milliseconds: 4_000)
+                continue
+            }
+            returns.append(second)
+            let late = clients(1, 2, 3, at: leader)
+            for client in late { client.isLate = true }
+            let prompt = clients(4, 5, at: leader)
+            let witness = clients(1, at: follower)[0]
+            cluster.run(milliseconds: 2_000)
+            #expect(cluster.leader(of: shard) != leader)
+            #expect(
+                witness.frames.contains { $0.0.type == .suspicion && $0.1 == [UInt8(leader.rawValue), 0, 0, 0, 1] })
+            for client in late + prompt + [witness] { cluster.close(client) }
+            cluster.run(milliseconds: 2_000)
+            #expect(cluster.machine(leader).engine?.clientTrouble == .slow)
+        }
+        try #require(returns.count == 3)
+        #expect(returns[1] >= 60 && returns[2] - returns[1] >= 120)
+        #expect(cluster.machine(leader).gaveWay(because: .slowToClients))
+    }
+
+    @Test("stays if a minority is late, however many connections it has")
+    func lateMinority() {
+        let late = clients(1, 1, 1, 1, 1, 2, 2, 2, at: leader)
+        for client in late { client.isLate = true }
+        let idle = clients(3, 4, 5, at: leader)
+        #expect(sendRequest(late, seconds: 10) == 0 && idle.allSatisfy { $0.connection != nil })
+    }
+
+    @Test("returns after a minute if its late connections have been idle since")
+    func lateAndThenIdle() {
+        let late = clients(1, 2, at: leader)
+        for client in late { client.isLate = true }
+        cluster.expect(cluster.leader(of: shard) != leader)
+        for client in late { client.isLate = false }
+        cluster.expect(cluster.machine(leader).engine?.clientTrouble == nil, within: 65_000)
+    }
+
+    @Test("stays if only the bytes that TLS adds to the newest reply are missing")
+    func newestReplyIsOnItsWay() {
+        let busy = clients(1, at: leader)
+        busy[0].isAcknowledgedLater = true
+        #expect(sendRequest(busy, seconds: 10) == 0)
+    }
+
+    @Test("stays if the output of all nodes is late")
+    func lateEverywhere() {
+        // The leader's output is late first.
+        for node in cluster.topology.placements[1].nodes {
+            for client in clients(1, 2, at: node) { client.isLate = true }
+            cluster.run(milliseconds: 200)
+        }
+        cluster.run(milliseconds: 10_000)
+        #expect(cluster.leader(of: shard) == leader)
+    }
+
+    @Test("sends its subscribers to the leader if it follows, and its output is late")
+    func lateFollower() {
+        let late = clients(1, at: follower)
+        late[0].isLate = true
+        cluster.run(milliseconds: 2_000)
+        let bank = Listener(scenario, [.participant(ParticipantID(2))], from: Subscribe.now, at: follower)
+        cluster.expect(bank.refusal?.leader == leader, within: 100)
+    }
+
     @Test("gets no shard back after its restart, while clients use others and have not found it")
     func afterRestart() throws {
         cluster.kill(leader)
@@ -96,7 +166,6 @@ struct ClientReachTests {
         let busy = clients(1, at: try #require(cluster.leader(of: shard)))
         #expect(sendRequest(busy, seconds: 13) == 0)
         _ = clients(1, at: leader)
-        sendRequest(busy, seconds: 3)
-        #expect(cluster.leader(of: shard) == leader)
+        cluster.expect(cluster.leader(of: shard) == leader, within: 3_000)
     }
 }

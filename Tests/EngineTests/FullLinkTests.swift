@@ -145,6 +145,8 @@ struct FullLinkTests {
         cluster.kill(followers[1])
         let request = scenario.submit(scenario.payment(5_000, from: 0, to: 1, amount: 1))
         cluster.expect(scenario.client.decisions[request] != nil, within: 3_500)
+        // The follower's last word was that it has a quick quorum, with the voter that is dead now.
+        #expect(!cluster.machine(leader).has(.leadershipTransfer))
     }
 
     @Test("credits are not repeated while their confirmation is on its way")
@@ -261,6 +263,9 @@ struct FullLinkTests {
         for machine in cluster.machines { cluster.slow(machine.node, Pace(bytesPerSecond: 75_000)) }
         // The shard commits with its other follower, so entries always wait for this link.
         cluster.slow(from, to: [to], Pace(bytesPerSecond: 50_000))
+        // No other leader would have a faster quorum.
+        let others = cluster.machines.map(\.node).filter { $0 != from && $0 != to }
+        cluster.slow(to, to: others, Pace(milliseconds: 100, bytesPerSecond: 75_000))
         var confirmed: [UInt64] = []
         for step in 0..<UInt64(320) {
             _ = scenario.submit((1...50).map { scenario.payment(step * 50 + $0, from: 0, to: creditor, amount: 1) })

@@ -71,6 +71,35 @@ struct SlowLinkTests {
         #expect(cluster.running.allSatisfy { $0.engine?.slowPeers == [] })
     }
 
+    @Test("loses its shard although the lag comes and goes, as with lost packets")
+    mutating func lostPackets() {
+        for _ in 0..<6 where cluster.leader(of: shard) == leader {
+            for (pace, time) in [(Pace(milliseconds: 95), 900), (Pace(), 300)] {
+                cluster.slow(leader, pace)
+                cluster.run(milliseconds: time)
+            }
+        }
+        #expect(cluster.leader(of: shard) != leader && cluster.machine(leader).gaveWay(because: .slow))
+    }
+
+    @Test("stays a follower after restarts, while one end of each link remembers", arguments: [[0], [1], [1, 2]])
+    mutating func restart(positions: [Int]) {
+        cluster.slow(leader, Pace(milliseconds: 100))
+        pay(seconds: 3)
+        for node in positions.map({ ([leader] + followers)[$0] }) {
+            cluster.kill(node)
+            cluster.start(node)
+            cluster.run(milliseconds: 5_000)
+        }
+        let before = term
+        cluster.run(milliseconds: 20_000)
+        #expect(cluster.leader(of: shard) != leader && term == before)
+        // It gives way again, also if it has forgotten the shorter round trips itself.
+        scenario.operate(.transferLeadership(shard: shard, to: leader), shard: shard)
+        cluster.run(milliseconds: 5_000)
+        #expect(cluster.leader(of: shard) != leader && term >= before + 2)
+    }
+
     @Test("keeps its shard if all links are as slow")
     mutating func allLinks() {
         let before = term
@@ -193,6 +222,13 @@ struct CreditRelayTests {
             cluster.expect(cluster.machine(node).engine?.closedThrough(in: shard) == WindowID(1), within: 500)
             #expect(cluster.leader(of: shard) == node)
         }
+    }
+}
+
+extension EngineCluster.Machine {
+    /// Whether its log has a transfer of leadership with this reason.
+    func gaveWay(because handicap: Handicap) -> Bool {
+        log.contains { $0.kind == .leadershipTransfer && $0.fields.contains { $0.value == handicap.reason } }
     }
 }
 

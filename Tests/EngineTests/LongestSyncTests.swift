@@ -14,9 +14,9 @@ struct LongestSyncTests {
     @Test("a slow sync counts until a later write shows that the disk is quick again")
     mutating func memory() {
         #expect(sync(taking: 2_000, endingAt: 10) == 2_000)
-        #expect(sync(taking: 1, endingAt: 11) == 2_000)
+        #expect(sync(taking: 1, endingAt: 10) == 2_000)
         #expect(sync(taking: 1_500, endingAt: 12) == 1_500)
-        #expect(sync(taking: 1, endingAt: 14) == 1_500)
+        #expect(sync(taking: 1, endingAt: 12) == 1_500)
         #expect(sync(taking: 1, endingAt: 60) == 1)
     }
 }

@@ -60,3 +60,17 @@ struct ReadinessTests {
         cluster.expect(reasons(node, cluster).isEmpty)
     }
 }
+
+@Suite("A replica that is cut off")
+struct CutOffReplicaTests {
+    @Test("is not in sync within a second, and not ready after an election's time")
+    func cutOff() throws {
+        let cluster = try Scenario(shards: 1).cluster
+        let follower = try SnapshotTests.follower(cluster)
+        let engine = try #require(cluster.machine(follower).engine)
+        cluster.expect(engine.isInSync(ShardID(1)) && engine.unreadiness.isEmpty)
+        cluster.separate([follower])
+        cluster.expect(!engine.isInSync(ShardID(1)), within: 1_000)
+        cluster.expect(!engine.unreadiness.isEmpty, within: 6_000)
+    }
+}

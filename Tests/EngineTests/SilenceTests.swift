@@ -10,6 +10,7 @@ struct SilenceTests {
     /// A node that looks every 5 ms whether its peer has said something.
     private final class Watcher {
         private var silence = PeerSilence()
+        private var stall = OwnStall()
         private var now = MonotonicTime(1_000_000_000)
         private var heardAt = MonotonicTime(1_000_000_000)
 
@@ -28,7 +29,8 @@ struct SilenceTests {
             var suspectedAfter: Int?
             for look in 1...milliseconds / 5 {
                 now = now + .milliseconds(5)
-                if silence.becomesSuspicious(heardAt: heardAt, now: now) { suspectedAfter = look * 5 }
+                _ = stall.tick(now: now, hasReadSockets: true)
+                if silence.becomesSuspicious(heardAt: heardAt, stall, now: now) { suspectedAfter = look * 5 }
             }
             return suspectedAfter
         }

@@ -257,7 +257,7 @@ struct ScenarioFileTests {
         ("partition: ▸{from: 3}", "has no 'to'", "to"),
         ("partition: ▸{from: 3, to: 3}", "both ends are 3", "two different ends"),
         ("partition: ▸all", "no links to others", "ring"),
-        ("slow: {▸clients: 3}", "unknown key 'clients'", "node, from, to"),
+        ("slow: {▸client: 3}", "unknown key 'client'", "clients"),
         ("lose-response: ▸0", "the count", "1"),
         ("refuse-request: {count: 1, status: ▸500}", "status", "429"),
         ("delay-response: ▸{count: 1}", "has no 'delay'", "delay"),

@@ -114,10 +114,11 @@ struct ClusterHealthTests {
         #expect(try Golden("health-revoked").differences(from: status.health.text(in: here)) == [])
     }
 
-    @Test("a node that is not back yet adds no redundancy", arguments: [nil, 65, 682] as [UInt64?])
-    func aNodeThatCatchesUp(lag: UInt64?) throws {
+    @Test("a node that is not back yet adds no redundancy", arguments: [false, true])
+    func aNodeThatCatchesUp(isKnownToLeaders: Bool) throws {
         var status = try ClusterStatus.sample()
-        status.nodes[1].lag = lag
+        status.nodes[1].lag = isKnownToLeaders ? 682 : nil
+        status.nodes[1].catchingUp = isKnownToLeaders ? [ShardID(1)] : nil
         #expect(status.health.text(in: here) == "degraded: node 2 is catching up: wait\n")
         status.nodes[1].state = .starting
         #expect(status.health.text(in: here) == "degraded: node 2 is starting: wait\n")

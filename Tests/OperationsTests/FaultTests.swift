@@ -102,7 +102,6 @@ struct FaultTests {
     @Test func faultsThatCannotBe() {
         let impossible: [Fault] = [
             .partition(.ring), .partition(.around(.all)), .partition(.between(one, one, isOneWay: false)),
-            .slow(.clients(one), Fault.Pace(delayMilliseconds: 1)),
             .kill(.node(NodeID(9))),
         ]
         for fault in impossible {

@@ -43,3 +43,59 @@ struct LinkStatusTests {
         #expect(try reasons { if $0.node == 1 { ($0.ready, $0.peers) = (false, []) } } == [])
     }
 }
+
+struct SlowNodeStatusTests {
+    /// Three nodes on other machines. Node 1 leads both groups, and all replicas are in sync.
+    private func status(_ change: (inout NodeStatus) -> Void = { _ in }, silent: NodeID? = nil) throws -> ClusterStatus
+    {
+        let topology = try TopologyPlan(nodes: 3, shards: 1, replicas: 3)
+            .complete(cluster: ClusterID(high: 1, low: 1), base: 7_400)
+        let replicas = topology.nodes.map { ReplicaID(node: $0.id, incarnation: .first) }
+        let day = BusinessDay(rawValue: 20_000)
+        var replies: Nodes.Replies<NodeStatus> = [:]
+        for replica in replicas {
+            let groups = topology.placements.map {
+                GroupStatus(
+                    shard: $0.shard, part: replica == replicas[0] ? .leader : .follower, leader: NodeID(1),
+                    term: Term(1), commit: LogIndex(9), applied: LogIndex(9), openDays: day...day,
+                    replicas: replicas.map { ReplicaStatus(replica: $0, part: .voter, match: LogIndex(9)) })
+            }
+            var report = NodeStatus(cluster: topology.cluster, replica: replica, groups: groups)
+            report.ready = true
+            report.peers = [1, 2, 3].filter { $0 != replica.node.rawValue }
+            change(&report)
+            replies[replica.node] = replica.node == silent ? .failure(.timeout) : .success(report)
+        }
+        return ClusterStatus.of(topology, processes: nil, replies: replies)
+    }
+
+    @Test func aLeaderThatAQuorumFollowsLeadsAlthoughItDoesNotReply() throws {
+        #expect(try status().health.level == .healthy)
+        let slow = try status(silent: NodeID(1))
+        #expect(slow.groups.allSatisfy { $0.leader == NodeID(1) } && slow.nodes[0].state == .slow)
+        #expect(slow.health.level == .degraded)
+        #expect(slow.health.reasons == ["node 1 is slow to reach from here, but its peers hear it: check the network"])
+    }
+
+    @Test func aLeaderThatItsPeersHaveLostDoesNotLead() throws {
+        let lost = try status({ $0.peers.removeAll { $0 == 1 } }, silent: NodeID(1))
+        #expect(lost.health.level == .down && lost.nodes[0].state == .unresponsive)
+    }
+
+    @Test func aSlowDiskIsNamedAndIsNotCatchingUp() throws {
+        let slow = try status {
+            guard $0.node == 2 else { return }
+            $0.slowSyncMs = 600
+            $0.shards[1].isCatchingUp = true
+        }
+        #expect(slow.health.reasons == ["the disk of node 2 is slow, and a write waits 600 ms: check the disk"])
+        #expect(slow.health.level == .degraded && !slow.isOperational)
+    }
+
+    @Test(arguments: NodeStatus.ClientTrouble.allCases)
+    func aNodeThatDoesNotServeClientsIsNotHealthy(trouble: NodeStatus.ClientTrouble) throws {
+        let status = try status { if $0.node == 3 { $0.clientTrouble = trouble } }
+        #expect(status.health.level == .degraded && status.health.reasons.count == 1 && status.isOperational)
+        #expect(status.health.reasons[0].hasSuffix("node 3: check their network"))
+    }
+}

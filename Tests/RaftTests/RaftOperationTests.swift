@@ -147,29 +147,25 @@ struct RaftOperationTests {
 
     // MARK: - Disks
 
-    @Test("a leader whose disk stalls transfers leadership after 500 ms and steps down at 1 s")
-    func stalledDisk() {
+    @Test("a transfer whose target does not get the log succeeds only if it is urgent", arguments: [false, true])
+    func transferBehindAFullLink(isUrgent: Bool) {
         let cluster = Self.busy()
-        cluster.act(replica(1)) { $0.logSyncAge(.milliseconds(499), now: $1, &$2) }
-        cluster.run(.milliseconds(100))
-        #expect(cluster[1].role == .leader)
-        cluster.act(replica(1)) { $0.logSyncAge(.milliseconds(501), now: $1, &$2) }
-        cluster.run(.milliseconds(100))
-        #expect(cluster[1].role == .follower && cluster.leader != nil)
-
-        let partitioned = Self.busy()
-        partitioned.act(replica(1)) { $0.logSyncAge(.seconds(1), now: $1, &$2) }
-        #expect(partitioned[1].role == .follower)
+        cluster.act(replica(1)) { raft, _, _ in for node in [2, 3] as [UInt32] { raft.setRoom(0, for: NodeID(node)) } }
+        cluster.propose(1, "x")
+        cluster.transfer(1, to: 3, isUrgent: isUrgent)
+        cluster.act(replica(1)) { raft, _, _ in raft.defers = true }
+        cluster.run(.milliseconds(500))
+        #expect(cluster.leader == replica(isUrgent ? 3 : 1))
     }
 
-    @Test("a replica that cannot read its log gives way to any other one, and does not campaign")
-    func unreadableLog() {
+    @Test("a replica that defers lets the other one campaign first", arguments: [2, 3] as [UInt32])
+    func deference(node: UInt32) {
         let cluster = Self.busy()
-        cluster.crash(replica(3))
-        cluster.act(replica(1)) { $0.logSyncAge(.zero, unreadableFor: .seconds(1), now: $1, &$2) }
-        #expect(cluster[1].role == .follower)
-        cluster.run(.seconds(3), partitioned: [replica(2)])
-        #expect(cluster[1].role == .follower)
+        cluster.act(replica(node)) { raft, _, _ in raft.defers = true }
+        cluster.crash(replica(1))
+        cluster.loseConnections(to: 1)
+        cluster.run(.milliseconds(100))
+        #expect(cluster.leader == replica(5 - node) && cluster[5 - node].cause == .leaderLost)
     }
 
     @Test("heartbeats and their replies wait for no disk")
@@ -345,25 +341,6 @@ struct RaftOperationTests {
         let leader = cluster.leader
         #expect(leader.map { mayStamp(cluster, $0.node.rawValue) } == true)
         #expect(leader.flatMap { cluster[$0].clockSkewMicros }.map { $0.magnitude < 100_000 } == true)
-    }
-
-    // MARK: - Preferred leaders
-
-    @Test("the preferred leader is named after 10 s of stable following, not before")
-    func preferredLeader() {
-        let cluster = Self.busy(3, preferred: NodeID(2))
-        cluster.run(.seconds(9))
-        #expect(cluster[1].wantsPreferredTransfer == nil)
-        cluster.run(.seconds(2))
-        #expect(cluster[1].wantsPreferredTransfer == replica(2))
-        cluster.run(.milliseconds(400), partitioned: [replica(2)])
-        #expect(cluster[1].wantsPreferredTransfer == nil)
-        cluster.run(.seconds(9))
-        #expect(cluster[1].wantsPreferredTransfer == nil)
-        cluster.run(.seconds(2))
-        #expect(cluster.transfer(1, to: 2) == .started(replica(2)))
-        cluster.settle()
-        #expect(cluster[2].role == .leader && cluster[2].wantsPreferredTransfer == nil)
     }
 
     // MARK: - Snapshots

@@ -54,16 +54,10 @@ private final class SlowGroup {
             let paces = running.filter { areLinked(me, $0) }.map { peer in
                 PeerPace(
                     node: peer.node, roundTrip: delay(me) + delay(peer), syncAge: syncAge(peer),
-                    longestSync: longestSync(peer), mayVote: group[peer.node.rawValue].mayVote,
-                    links: running.filter { areLinked(peer, $0) }.map {
-                        PeerPace.Link(node: $0.node, time: delay(peer) + delay($0) + max(syncAge($0), longestSync($0)))
-                    })
+                    longestSync: longestSync(peer), mayVote: group[peer.node.rawValue].mayVote)
             }
             let age = syncAge(me)
-            group.act(me) {
-                $0.paces = paces
-                $0.logSyncAge(age, now: $1, &$2)
-            }
+            group.act(me) { raft, _, _ in (raft.paces, raft.syncAge) = (paces, age) }
         }
         group.tickAll()
         underWay += exchange(&group.network, with: []).map { (elapsed + delay($0.from), $0) }
@@ -110,7 +104,8 @@ struct RaftPaceTests {
         slow.group.propose(1, "only node 2 gets this")
         slow.group.network.removeAll { $0.to == replica(3) }
         slow.group.crash(replica(1))
-        let campaigns = slow.run(.seconds(2)) { slow.group[2].role == .candidate }
+        slow.group.act(replica(2)) { raft, _, _ in raft.defers = true }
+        let campaigns = slow.run(.seconds(6)) { slow.group[2].role == .candidate }
         #expect(campaigns)
     }
 
@@ -184,16 +179,6 @@ struct RaftPaceTests {
         #expect(group[2].role == .candidate && group.network.isEmpty)
     }
 
-    @Test("a shard does not return to a preferred leader with a slow disk or a wrong clock", arguments: 0...2)
-    func preferredLeader(fault: Int) {
-        let slow = SlowGroup(RaftOperationTests.busy(preferred: NodeID(2)))
-        slow.run(.seconds(1))
-        if fault == 1 { slow.syncTimes[2] = .seconds(1) }
-        if fault == 2 { slow.group.setClock(2, offsetMicros: 5_000_000) }
-        slow.run(.seconds(11))
-        #expect((slow.group[1].wantsPreferredTransfer == nil) == (fault > 0))
-    }
-
     @Test("a recovering voter is no quick quorum")
     func recoveringVoter() {
         let slow = SlowGroup(RaftOperationTests.busy())
@@ -229,101 +214,6 @@ struct RaftPaceTests {
         slow.group.restart(replica(1))
         let isElected = slow.run(.seconds(2)) { slow.hasReadyLeader }
         #expect(isElected)
-    }
-
-    @Test("a leader with a slow disk gives way only to a better quorum", arguments: [0, 1, 2])
-    func betterQuorum(slowFollowers: Int) {
-        let slow = SlowGroup(RaftOperationTests.busy())
-        for node in 1...UInt32(1 + slowFollowers) { slow.syncTimes[node] = .seconds(2) }
-        slow.group.propose(1, "x")
-        slow.run(.seconds(5))
-        #expect(slow.hasReadyLeader && (slow.group.leader == replica(1)) == (slowFollowers > 0))
-    }
-
-    @Test("a leader that waits for a stalled disk gives way to a follower with other voters", arguments: [3, 5])
-    func quorumBeyondReach(voters: Int) {
-        let slow = SlowGroup(RaftOperationTests.busy(UInt32(voters)))
-        slow.cuts = voters == 3 ? [[1, 3]] : [[1, 4], [1, 5]]
-        slow.syncTimes[voters == 3 ? 1 : 3] = .seconds(3_600)
-        slow.group.propose(1, "x")
-        let hasMoved = slow.run(.seconds(2)) { slow.group.leader == replica(2) && slow.hasReadyLeader }
-        #expect(hasMoved)
-    }
-
-    @Test("two quick nodes that each reach one slow voter do not hand the shard back and forth")
-    func slowQuorumsBeyondReach() throws {
-        let slow = SlowGroup(RaftOperationTests.busy(5))
-        slow.group.crash(replica(3))
-        slow.syncTimes = [4: .milliseconds(1_500), 5: .milliseconds(1_500)]
-        slow.cuts = [[1, 5], [2, 4]]
-        slow.group.propose(1, "x")
-        slow.run(.seconds(10))
-        let leader = try #require(slow.group.leader)
-        let term = slow.group[leader].term
-        for _ in 0..<10 {
-            slow.group.propose(leader.node.rawValue, "y")
-            slow.run(.seconds(1))
-        }
-        #expect(slow.hasReadyLeader && slow.group[leader].term == term && term <= Term(2))
-    }
-
-    @Test("a leader whose quorum is steadily slow stays, although an idle voter beyond its reach seems fast")
-    func idleVoterBeyondReach() {
-        let slow = SlowGroup(RaftOperationTests.busy(5))
-        slow.group.crash(replica(3))
-        slow.run(.seconds(1))
-        slow.syncTimes = [4: .milliseconds(1_500), 5: .milliseconds(1_500)]
-        slow.cuts = [[1, 5], [2, 5]]
-        for round in 0..<5 {
-            slow.group.propose(1, "\(round)")
-            slow.run(.seconds(2))
-            slow.cuts = [[1, 5]]
-        }
-        #expect(slow.group.leader == replica(1) && slow.group[1].term == Term(1))
-    }
-
-    @Test("a leader with a slow disk stays, if the voter that only its follower reaches is far away")
-    func slowVoterBeyondReach() {
-        let slow = SlowGroup(RaftOperationTests.busy())
-        slow.cuts = [[1, 3]]
-        slow.delays[3] = .seconds(2)
-        slow.syncTimes[1] = .seconds(2)
-        slow.group.propose(1, "x")
-        slow.run(.seconds(5))
-        #expect(slow.group.leader == replica(1))
-    }
-
-    @Test("a leader with a slow disk stays, if its quick followers do not reach each other")
-    func followersApart() {
-        let slow = SlowGroup(RaftOperationTests.busy())
-        slow.cuts = [[2, 3]]
-        slow.syncTimes[1] = .seconds(2)
-        slow.group.propose(1, "x")
-        slow.run(.seconds(5))
-        #expect(slow.group.leader == replica(1) && slow.group[1].term == Term(1))
-    }
-
-    @Test("a leader with a slow disk gives way only to a follower that can lead")
-    func unfitSuccessor() {
-        let slow = SlowGroup(RaftOperationTests.busy())
-        slow.group.act(replica(1)) { raft, _, _ in raft.noteLostState(at: replica(2)) }
-        slow.syncTimes[1] = .seconds(2)
-        slow.group.propose(1, "x")
-        let hasMoved = slow.run(.seconds(1)) { slow.group.leader == replica(3) }
-        #expect(hasMoved)
-    }
-
-    @Test("a dead voter is no part of a better quorum")
-    func deadVoterIsNotFast() {
-        let slow = SlowGroup(RaftOperationTests.busy())
-        slow.group.crash(replica(3))
-        slow.syncTimes[1] = .seconds(2)
-        slow.group.propose(1, "x")
-        slow.group.act(replica(1)) { raft, now, effects in
-            raft.paces = [PeerPace(node: NodeID(2))]
-            raft.logSyncAge(.seconds(2), now: now, &effects)
-        }
-        #expect(slow.group[1].role == .leader)
     }
 
     @Test("a leader that hears no quorum steps down, also on long links")

@@ -56,8 +56,7 @@ struct RaftWireTests {
                     sequence: number(), commit: LogIndex(number()), match: LogIndex(number()),
                     quarantined: random.below(2) == 0,
                     grant: random.below(2) == 0
-                        ? nil : .init(nonce: .init(rawValue: random.next()), index: LogIndex(number())),
-                    clockDiffers: random.below(2) == 0))
+                        ? nil : .init(nonce: .init(rawValue: random.next()), index: LogIndex(number()))))
         case 8: body = .heartbeatReply(match: LogIndex(number()), wall: WallTime(rawValue: number(50)), report)
         case 9: body = .newDisk(.init(rawValue: random.next()), all: random.next())
         case 10: body = .allDisksNew(.init(rawValue: random.next()))

@@ -172,17 +172,16 @@ final class RandomSchedule {
         case 0..<20: crashOrRestart(pick(replicas + (victim.map { [$0, $0] } ?? [])))
         case 20..<40: partitioned = chance(50) ? [] : partitioned.union([[pick(replicas), pick(replicas)]])
         case 40..<44:
-            let successors = replicas.map(\.node)
-            for id in replicas { cluster.act(id) { $0.challengeLeader(preferring: successors, now: $1, &$2) } }
+            if let leader { cluster.transfer(leader.node.rawValue, to: pick(replicas).node.rawValue, isUrgent: true) }
         case 44..<52:
             let (id, other) = (pick(replicas), pick(replicas))
             cluster.act(id) { $0.peerLost(other.node, now: $1, &$2) }
         case 52..<62: cluster.compact(pick(replicas))
         case 62..<68: isolate(pick(replicas))
         case 68..<80: if let leader { changeMembership(leader) }
-        case 80..<86: if let leader { cluster.transfer(leader.node.rawValue, to: nil) }
-        case 86..<90: cluster.act(pick(replicas)) { $0.logSyncAge(.milliseconds(700), now: $1, &$2) }
-        case 90..<94: for id in replicas { cluster.act(id) { $0.logSyncAge(.milliseconds(0), now: $1, &$2) } }
+        case 80..<86: if let leader { cluster.transfer(leader.node.rawValue, to: pick(replicas).node.rawValue) }
+        case 86..<90: cluster.act(pick(replicas)) { raft, _, _ in raft.defers = true }
+        case 90..<94: for id in replicas { cluster.act(id) { raft, _, _ in raft.defers = false } }
         default:
             if let victim, chance(70) { return cluster.repair(victim) }
             cluster.tick(pick(replicas), after: .milliseconds(random.below(900)))
@@ -279,7 +278,7 @@ final class RandomSchedule {
     /// All faults end: there must be a leader, and new work must be committed.
     func heal() {
         partitioned = []
-        for id in replicas { cluster.act(id) { $0.logSyncAge(.milliseconds(0), now: $1, &$2) } }
+        for id in replicas { cluster.act(id) { raft, _, _ in raft.defers = false } }
         for id in replicas where !cluster.isUp(id) { restart(id) }
         for _ in 0..<40 {
             if let victim { cluster.repair(victim) }

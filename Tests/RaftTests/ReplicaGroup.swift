@@ -75,10 +75,6 @@ final class ReplicaGroup {
             group: Self.group, me: node.id, recovered: node.disk.recovered(fence: fence, holeIndex: holeIndex),
             preferred: preferred, seed: seed &* 1_000 &+ UInt64(node.id.node.rawValue) &* 100 &+ node.starts,
             now: node.now)
-        nodes[position].raft?.paces = genesis.voters.filter { $0 != node.id }.map { peer in
-            let others = genesis.voters.filter { $0 != peer }
-            return PeerPace(node: peer.node, links: others.map { PeerPace.Link(node: $0.node, time: .zero) })
-        }
     }
 
     // MARK: - Looking
@@ -185,7 +181,14 @@ final class ReplicaGroup {
         let position = position(id)
         nodes[position].now = nodes[position].now + span
         let wall = wall(position)
-        act(id) { $0.tick(now: $1, wall: wall, &$2) }
+        act(id) { raft, now, effects in
+            // The engine does these two things for a replica.
+            if span > Limits.heartbeatInterval * 2 { raft.suspectAfter = now + Limits.heartbeatInterval }
+            raft.tick(now: now, wall: wall, &effects)
+            if raft.hasWrongClock, let fit = raft.followerStatus.first(where: { $0.maySucceed && $0.hasFitClock }) {
+                raft.transferLeadership(to: fit.replica, now: now, &effects)
+            }
+        }
     }
 
     func tickAll(after span: MonotonicTime.Span = .milliseconds(10)) {
@@ -313,8 +316,8 @@ final class ReplicaGroup {
     func read(_ node: UInt32, token: UInt64) { act(replica(node)) { $0.read(token: token, now: $1, &$2) } }
 
     @discardableResult
-    func transfer(_ node: UInt32, to target: UInt32?) -> TransferStart? {
-        act(replica(node)) { $0.transferLeadership(to: target.map { replica($0) }, now: $1, &$2) }
+    func transfer(_ node: UInt32, to target: UInt32, isUrgent: Bool = false) -> TransferStart? {
+        act(replica(node)) { $0.transferLeadership(to: replica(target), isUrgent: isUrgent, now: $1, &$2) }
     }
 
     func crash(_ id: ReplicaID, surviving: Int = 0) {

@@ -12,7 +12,7 @@ import SuanpanRaft
 ///     drop [A->B|->B|A->]                      loses what is in flight now
 ///     sync [N...]          everything requested of these disks becomes durable
 ///     settle [without=N,..] delivers and syncs until nothing moves; what touches `without` is lost
-///     propose N TEXT, read N TOKEN, transfer N [M], lost N PEER, stall N MS
+///     propose N TEXT, read N TOKEN, transfer N M, lost N PEER
 ///     add N LEARNER, promote N LEARNER, remove N REPLICA
 ///     crash N, restart N, compact N
 ///     quiet COMMAND        runs it and shows nothing
@@ -78,13 +78,12 @@ final class ScriptRunner {
         case "propose": show("\(node) returns \(live.propose(node, arguments.dropFirst().joined(separator: " ")))")
         case "read": live.read(node, token: UInt64(numbers[1]))
         case "transfer":
-            let start = live.transfer(node, to: numbers.count > 1 ? numbers[1] : nil)
+            let start = live.transfer(node, to: numbers[1])
             show("\(node) returns \(start.map { "\($0)" } ?? "nothing")")
         case "add": show("\(node) returns \(live.change(node, .addLearner(replica(numbers[1]))))")
         case "promote": show("\(node) returns \(live.change(node, .promote(replica(numbers[1]))))")
         case "remove": show("\(node) returns \(live.change(node, .remove(replica(numbers[1]))))")
         case "lost": live.act(replica(node)) { $0.peerLost(NodeID(numbers[1]), now: $1, &$2) }
-        case "stall": live.act(replica(node)) { $0.logSyncAge(.milliseconds(UInt64(numbers[1])), now: $1, &$2) }
         case "crash": live.crash(replica(node))
         case "restart": live.restart(replica(node))
         case "compact": live.compact(replica(node))

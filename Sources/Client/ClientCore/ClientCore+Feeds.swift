@@ -33,13 +33,15 @@ extension ClientCore {
     }
 
     /// Subscribes where a shard has no active stream, and leaves nodes that are silent.
-    mutating func followFeeds(_ now: MonotonicTime, _ out: inout ClientOutput) {
-        // If this program was busy with something else, it has not read yet what the nodes have sent meanwhile.
-        let wasBusy = now - feedsFollowedAt > configuration.silence
-        feedsFollowedAt = now
+    ///
+    /// - Parameter stall: for how long this program has just been stalled. That time is no silence of the nodes.
+    mutating func followFeeds(after stall: MonotonicTime.Span = .zero, _ now: MonotonicTime, _ out: inout ClientOutput)
+    {
+        for index in connections.indices where stall > .zero && streams.contains(where: { $0.connection == index }) {
+            connections[index].lastProgress = min(connections[index].lastProgress + stall, now)
+        }
         for at in streams.indices where !streams[at].isOver {
             if let connection = streams[at].connection {
-                if wasBusy { connections[connection].lastProgress = now }
                 // A node sends something for each subscription every second. So a longer silence is a failure.
                 // If the other replicas have given the node up too, a bank must not wait until its requests time out.
                 let heardAt = nodes[connections[connection].node].lastHeard

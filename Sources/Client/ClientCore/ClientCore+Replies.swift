@@ -40,7 +40,12 @@ extension ClientCore {
         case .clusterReply where header.request == MapWatch.request: receiveMap(body, on: connection, now, &out)
         case .suspicion:
             var reader = WireReader(body)
-            if let node = (try? reader.id(NodeID.self)).flatMap(position(of:)) { desertIfSilent(node, now) }
+            guard let node = (try? reader.id(NodeID.self)).flatMap(position(of:)) else { return }
+            guard (try? reader.u8()) == 1 else { return desertIfSilent(node, now) }
+            // The node's output is late. Whatever it still has to say, other replicas say sooner.
+            for late in connections.indices where connections[late].node == node && late != connection {
+                if connections[late].isOpen { drop(late, now, &out) }
+            }
         case .feed: receiveFeed(header.request, body, on: connection, &out)
         default:
             guard connections[connection].phase != .handshaking, header.request != 0 else { return fail(connection) }

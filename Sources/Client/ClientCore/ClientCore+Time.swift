@@ -8,7 +8,7 @@ extension ClientCore {
         if waitingRequests > 0 || streams.contains(where: { $0.connection == nil && !$0.isOver }) {
             return .milliseconds(1)
         }
-        // Tick often enough: `followFeeds` treats a pause longer than `silence` as a stall of this program.
+        // Tick often enough: `tick` treats a pause longer than `silence` as a stall of this program.
         return slab.used > 0
             ? .milliseconds(10) : MonotonicTime.Span(nanoseconds: configuration.silence.nanoseconds * 2 / 3)
     }
@@ -19,13 +19,14 @@ extension ClientCore {
         wheel.advance(to: now, &slab.entries, &fired)
         for slot in fired { timerFired(slot, now, &out) }
         // After a stall of this program, replies may wait unread in its sockets. The next tick comes after them.
-        let wasStalled = slab.used > 0 && now - tickedAt > configuration.backoffMaximum && !hasSkippedWatch
+        let longestGap = slab.used > 0 ? configuration.backoffMaximum : configuration.silence
+        let stall = now - (tickedAt + longestGap)
+        hasSkippedWatch = stall > .zero && !hasSkippedWatch
         tickedAt = now
-        hasSkippedWatch = wasStalled
-        if !wasStalled { watchConnections(now, &out) }
+        if !hasSkippedWatch { watchConnections(now, &out) }
         probeSilentLeaders(now, &out)
         if now >= watch.dueAt { requestMap(now, &out) }
-        if !streams.isEmpty { followFeeds(now, &out) }
+        if !streams.isEmpty { followFeeds(after: stall, now, &out) }
         pumpAll(now, &out)
     }
 

@@ -54,9 +54,7 @@ package struct ClientCore {
     var touchedRoutes: [Int32] = []
     /// All shards of all subscriptions.
     var streams: [FeedStream] = []
-    /// When `followFeeds` last ran.
-    var feedsFollowedAt = MonotonicTime(0)
-    /// When `tick` last ran, and whether it skipped the check for silent connections.
+    /// When `tick` last ran, and whether it took no node for silent, because this program was stalled itself.
     var tickedAt = MonotonicTime(0)
     var hasSkippedWatch = false
     var random: SeededRandom

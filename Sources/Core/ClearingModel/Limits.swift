@@ -158,12 +158,15 @@ public enum Limits {
     /// `tickRecords` was useful (see `Batching`).
     public static let roundRecords: UInt64 = 512
     public static let tickRecords: UInt64 = 32
-    public static let preferredLeaderStable = MonotonicTime.Span.seconds(10)
+    /// How long a replica must have been free of trouble, and a leader in office, before a shard returns to its
+    /// preferred leader.
+    public static let probation = MonotonicTime.Span.seconds(10)
     public static let leadershipTransferTimeout = MonotonicTime.Span.milliseconds(300)
     /// Transfers and elections expect a disk's next sync to be as slow as its latest ones, but at most this slow.
     public static let longestExpectedSync = MonotonicTime.Span.seconds(4)
-    public static let leaderSyncWarning = MonotonicTime.Span.milliseconds(500)
-    public static let leaderSyncFailure = MonotonicTime.Span.seconds(1)
+    /// A leader that waits this long for a disk gives way to a faster quorum. Busy disks take a few hundred
+    /// milliseconds now and then.
+    public static let slowSync = MonotonicTime.Span.milliseconds(500)
     /// In microseconds. A leader whose clock is further than this from the median of its voters' clocks sets no ledger
     /// time and hands over its leadership.
     public static let clockTolerance: UInt64 = 500_000
@@ -255,7 +258,6 @@ public enum Limits {
         precondition(heartbeatInterval * 2 < minimumTimeout && minimumTimeout < electionTimeoutMinimum)
         // A slow node must lose an election before its connections are closed.
         precondition(linkSilence > electionTimeoutMaximum)
-        precondition(leaderSyncWarning < leaderSyncFailure)
         precondition(segmentBytes % batchAlignment == 0 && maximumUnsyncedBytes > maximumEntryBytes)
         // A position is the sum of at most 2^48 payments in each direction. This bound keeps the sum within 96 bits.
         precondition(maximumAmount < 1 << 40)

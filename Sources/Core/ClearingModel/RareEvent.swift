@@ -13,12 +13,10 @@ public enum RareEvent: Int, CaseIterable, Sendable {
     case steppedDownWithoutQuorum
     /// A leader could not hand over its leadership in time.
     case transferFailed
-    /// A quorum of followers began to replace a leader that was live.
-    case leaderChallenged
     /// A leader of a later term sent a recovery grant to a replica that may have lost its vote.
     case voteFenceLifted
-    /// A leader stepped down because its log thread was stuck for too long.
-    case steppedDownForDisk
+    /// A leader that was too slow to hand over its whole log let its successor campaign without it.
+    case transferHurried
     /// A leader's clock was too far from the clocks of its voters.
     case clockSkewed
     /// A wall clock jumped further than a correction may go, and the node ignored the jump.

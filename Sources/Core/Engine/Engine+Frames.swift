@@ -87,6 +87,15 @@ extension Engine {
         }
     }
 
+    /// Lets the node report the output to clients that the network has not delivered yet. Call it before each `tick`.
+    ///
+    /// - Parameter undeliveredBytes: all that the client's machine has not acknowledged. But 0 if none of that is on
+    ///   its way: then the client does not read, and the network is not to blame.
+    package func measureClients(now: MonotonicTime, undeliveredBytes: (ConnectionID) -> Int) {
+        context.advance(to: now)
+        if phase == .running, heartbeats.isDue(now) { links.measureClients(undeliveredBytes) }
+    }
+
     // MARK: Frames
 
     /// Single submits wait for the next other frame, or for the end of the bytes. So each shard sees all frames in the
@@ -182,6 +191,7 @@ extension Engine {
         case .removal: placement.receive(try message(Removal.self), from: replica.node)
         case .resyncRequest: payments.receive(try message(ResyncRequest.self), from: replica.node)
         case .resyncReply: payments.directoryLeader?.receive(try message(ResyncPage.self))
+        case .trialLoad: break
         case .goodbye: connection.saidGoodbye = true
         case .refusal: links.heardRefusal(try Refusal.decode(body), of: replica.node, connection)
         default: links.refuseAndClose(connection, .malformed, "a peer does not send \(header.type)")

@@ -77,6 +77,7 @@ package final class Engine: NodePart {
         var hasDirectoryChanged = false
         while let applied = replicas.applyNext(&turn) {
             payments.entryApplied(applied, of: group)
+            if applied.makesReady { placement.hurryMoves() }
             guard group.shard.isDirectory else { continue }
             placement.directoryApplied(applied)
             if applied.entry.kind == .data { hasDirectoryChanged = true }
@@ -124,23 +125,26 @@ package final class Engine: NodePart {
     /// - Parameter hasReadSockets: if false, the engine suspects no peer. It only does what is due.
     package func tick(now: MonotonicTime, wall: WallTime, hasReadSockets: Bool = true) {
         observe(now, wall)
-        if !hasReadSockets { links.linkWatch.holdFailureDetection(now) }
+        if let stall = context.stall.tick(now: self.now, hasReadSockets: hasReadSockets), stall >= Limits.minimumTimeout
+        {
+            context.emit(.nodeStalled, ["milliseconds": "\(Int(stall.milliseconds))"])
+        }
         if phase == .starting {
             // The log replay may take long. Without heartbeats, the peers would take the silence for a network failure.
-            if links.linkWatch.isDue(now) { heartbeats.broadcast() }
+            if heartbeats.isDue(now) { heartbeats.beat() }
             // A log that had no room for its first segment opens as soon as there is room.
             if replicas.isDiskFull, beginsSecond() { replicas.checkFreeSpace() }
         }
         guard context.isServing else { return }
-        replicas.tick(hasReadSockets: hasReadSockets)
+        replicas.tick()
         dispatchEvents()
-        if links.linkWatch.isDue(now) {
+        if heartbeats.isDue(now) {
             links.endSilentLinks()
             links.compareLinks()
             replicas.measurePaces()
-            heartbeats.broadcast()
+            placement.rankLeaders()
+            heartbeats.beat()
             payments.heartbeat()
-            placement.preferReadyLeaders()
         }
         payments.tick()
         replicas.tickStorage()
@@ -150,7 +154,6 @@ package final class Engine: NodePart {
             replicas.watch()
             payments.watch()
             stateTransfer.watch()
-            placement.watch()
             drainLog()
         }
         stateTransfer.tick()
@@ -210,7 +213,7 @@ package final class Engine: NodePart {
         case .checkpointDurable(let group, let index): stateTransfer.checkpointDurable(group, index)
         case .checkpointFailed(let group, let index): stateTransfer.snapshotReceiver.checkpointFailed(group, index)
         case .runRepairAdvanced: stateTransfer.runCopier.requestBlocks()
-        case .diskFull: placement.transferAllLeaderships()
+        case .diskFull: placement.rankLeaders()
         case .scrubBegan: placement.scrubMap()
         case .membershipCommitted: placement.hurryMoves()
         case .stateOutvoted(let group, let index, let node): placement.rebuild(group, differingAt: index, from: node)
@@ -229,7 +232,7 @@ package final class Engine: NodePart {
     package func stop() {
         guard phase == .running else { return }
         context.phase = .stopping
-        placement.resign()
+        placement.rankLeaders()
         dispatchEvents()
     }
 

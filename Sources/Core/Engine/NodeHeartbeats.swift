@@ -8,6 +8,8 @@ final class NodeHeartbeats: NodePart {
     private let links: Links
     private let replicas: Replicas
     private let payments: Payments
+    /// `nil` before the first heartbeats.
+    private var sentAt: MonotonicTime?
 
     init(_ context: NodeContext, _ links: Links, _ replicas: Replicas, _ payments: Payments) {
         self.context = context
@@ -16,9 +18,19 @@ final class NodeHeartbeats: NodePart {
         self.payments = payments
     }
 
+    /// Node heartbeats leave at multiples of the interval, together with those of Raft.
+    func isDue(_ now: MonotonicTime) -> Bool {
+        sentAt.map { now >= $0.next(multipleOf: Limits.heartbeatInterval) } ?? true
+    }
+
+    /// Sends the heartbeats that are due.
+    func beat() {
+        sentAt = now
+        broadcast()
+    }
+
     /// Sends a heartbeat to every connected peer.
     func broadcast() {
-        links.linkWatch.heartbeatsSent(now)
         for shard in replicas.groups.clearing { shard.availability.start(now: now) }
         let heartbeat = heartbeat
         for lead in heartbeat.leads { measure(against: lead) }
@@ -38,20 +50,21 @@ final class NodeHeartbeats: NodePart {
 
     private var heartbeat: NodeHeartbeat {
         NodeHeartbeat(
-            isDiskFull: replicas.isDiskFull, isUnreached: links.clientReach.isUnreached,
             isUntried: links.clientReach.isUntried(now: now),
+            hasLeftClients: links.clientReach.isSlow(now: now)
+                && !replicas.groups.clearing.contains(where: \.group.isLeader),
             directoryVersion: replicas.servedDirectory?.version ?? .zero, windows: payments.windows, sentAt: now,
             syncAge: replicas.persists.age(now: now), longestSync: replicas.persists.longest.wait,
             leads: replicas.groups.all.filter { $0.isLeader }.map {
                 .init(
-                    shard: $0.shard, term: $0.raft.term, commit: $0.isReady ? $0.commit : nil,
+                    shard: $0.shard, term: $0.raft.term, commit: $0.raft.hasCommittedInTerm ? $0.commit : nil,
+                    isReady: $0.isReady,
                     canDecide: $0.clearing.map(payments.canDecide) ?? false,
                     hasRules: $0.isReady && now < $0.clearing?.rules.paysUntil ?? now)
             },
             hashes: replicas.groups.all.flatMap(\.stateHashes),
-            links: links.peers.filter(\.isConnected).map { .init(node: $0.node, time: $0.delay + $0.syncTime) },
-            lackingRuns: replicas.groups.clearing
-                .filter { $0.missingRunRecords > 0 || $0.areMemtablesBehind || $0.group.lacksState }.map(\.shard),
+            links: links.peers.filter(\.isConnected).map(\.node),
+            lackingRuns: replicas.groups.clearing.filter(\.lacksRuns).map(\.shard),
             summaries: phase == .starting ? [] : replicas.groups.all.compactMap(replicas.summary),
             disputes: replicas.groups.all.flatMap { $0.comparison.others.compactMap(\.found) }, forks: replicas.ownForks
         )
@@ -65,6 +78,7 @@ final class NodeHeartbeats: NodePart {
         var heartbeat = heartbeat
         heartbeat.echo = peer.roundTrip.echo(now: now)
         heartbeat.delay = peer.ownDelay
+        heartbeat.lag = peer.quality.ownLag
         heartbeat.mark = replicas.diskMark(for: peer)
         heartbeat.receiverMark = peer.mark
         heartbeat.redirected = peer.redirects.lasting
@@ -85,6 +99,9 @@ final class NodeHeartbeats: NodePart {
             {
                 shard.rules.paysUntil = sentAt + RulesWatch.absence
             }
+        }
+        if heartbeat.hasLeftClients, peer.heartbeat?.hasLeftClients == false {
+            links.warnClients(of: peer, isLate: true)
         }
         let hasNewHashes = peer.heard(heartbeat, now: now)
         if heartbeat.receiverMark.boot != replicas.bootNumber { replicas.checkDiskMarks() }

@@ -23,8 +23,10 @@ package struct FollowerStatus: Hashable, Sendable {
     package var lag: Int
     /// When the leader last heard from the follower.
     package var lastHeard: MonotonicTime
-    /// Whether that was within the shortest election timeout, allowing for a slow link.
-    package var isResponsive: Bool
+    /// Whether the leader could transfer its leadership to the follower now.
+    package var maySucceed: Bool
+    /// Whether the follower's wall clock would let it lead.
+    package var hasFitClock: Bool
     package var isVoter: Bool
 }
 
@@ -57,8 +59,6 @@ struct FollowerProgress: Sendable {
     private var clockProbes = Deque<(sequence: UInt64, at: MonotonicTime)>()
     /// By how much the follower's wall clock was ahead of the leader's.
     var clock: (aheadMicros: Int64, at: MonotonicTime)?
-    /// Whether that clock is too far from the leader's for the follower to lead in its place.
-    var clockDiffers: Bool { clock?.aheadMicros.magnitude ?? 0 > Limits.clockTolerance }
     /// What the leader expects of the next sample: the last one, less the jumps of its own clock since then.
     var expectedAheadMicros: Int64 = 0
     /// The follower may have forgotten votes and acknowledgements. The leader leaves it out of every quorum until it

@@ -21,6 +21,15 @@ package enum Quorum {
         return best
     }
 
+    /// The least time that is enough for every voter of some quorum; `nil` if too few voters have a time.
+    package static func fastest(
+        in members: Membership, _ time: (ReplicaID) -> MonotonicTime.Span?
+    ) -> MonotonicTime.Span? {
+        // `reached` finds the highest value, so the times count down from the largest number.
+        let fastest = reached(by: members) { voter in time(voter).map { UInt64.max - $0.nanoseconds } ?? 0 }
+        return fastest.flatMap { $0 > 0 ? MonotonicTime.Span(nanoseconds: .max - $0) : nil }
+    }
+
     /// The state of a vote. `vote` returns `nil` for a voter that has not replied. Without voters nobody is elected.
     package static func outcome(of members: Membership, _ vote: (ReplicaID) -> Bool?) -> Outcome {
         let granted = members.voters.count(where: { vote($0) == true })

@@ -40,6 +40,17 @@ package enum RaftEffect: Hashable, Sendable {
     case halted(HaltReason)
 }
 
+/// Why a replica has campaigned, or has lost its leadership. The raw value is for the node's log.
+package enum RoleCause: String, Sendable {
+    case electionTimeout = "no leader was heard"
+    case leaderLost = "the leader's node was silent or disconnected"
+    case transfer = "the leadership was transferred"
+    case newerTerm = "another replica has begun a later term"
+    case noQuorum = "no quorum replied"
+    case notVoter = "this replica is no voter"
+    case damage = "this replica is damaged"
+}
+
 /// The contradictions that stop a replica. None of them can follow from faults that Raft tolerates.
 package enum HaltReason: Hashable, Sendable {
     /// A leader or a quorum has another entry at an index that is committed here.

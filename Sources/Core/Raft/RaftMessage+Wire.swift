@@ -7,7 +7,7 @@ import SuanpanWire
 //     4   2  group
 //     6   1  kind
 //     7   1  flags (bit 0: granted, transfer, probe, recovering or quarantined, by kind; of a heartbeat also
-//            bit 1: recovery grant, bit 2: the clock differs)
+//            bit 1: recovery grant)
 //     8  16  from, to: node and incarnation of each
 //     24  8  term
 //     32  .. fields of the kind; of an append: sequence, previous index and term, commit (8 each), number of entries
@@ -80,9 +80,7 @@ extension RaftMessage {
     package func encodeFields(into writer: inout WireWriter) {
         let (kind, flag) = tag
         var flags: UInt8 = flag ? 1 : 0
-        if case .heartbeat(let heartbeat) = body {
-            flags |= (heartbeat.grant == nil ? 0 : 2) | (heartbeat.clockDiffers ? 4 : 0)
-        }
+        if case .heartbeat(let heartbeat) = body, heartbeat.grant != nil { flags |= 2 }
         writer.u32(UInt32(encodedSize))
         writer.id(group)
         writer.u8(kind.rawValue)
@@ -165,7 +163,7 @@ extension RaftMessage {
             throw .invalid(field: "raft message kind", value: UInt64(kindValue))
         }
         let flags = try reader.u8()
-        guard flags <= (kind == .heartbeat ? 7 : 1) else {
+        guard flags <= (kind == .heartbeat ? 3 : 1) else {
             throw .invalid(field: "raft message flags", value: UInt64(flags))
         }
         let from = try reader.replica()
@@ -199,9 +197,7 @@ extension RaftMessage {
                 flags & 2 == 2
                 ? RecoveryGrant(nonce: RecoveryNonce(rawValue: try reader.u64()), index: try index(&reader)) : nil
             return .heartbeat(
-                Heartbeat(
-                    sequence: sequence, commit: commit, match: match, quarantined: flag, grant: grant,
-                    clockDiffers: flags & 4 == 4))
+                Heartbeat(sequence: sequence, commit: commit, match: match, quarantined: flag, grant: grant))
         case .heartbeatReply:
             let match = try index(&reader)
             let wall = WallTime(try number(&reader, "raft wall clock"))

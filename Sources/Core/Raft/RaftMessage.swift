@@ -104,19 +104,15 @@ package struct RaftMessage: Hashable, Sendable {
         package var quarantined: Bool
         /// Lets a recovering receiver vote again, as soon as its log agrees with the leader's up to an index.
         package var grant: RecoveryGrant?
-        /// The receiver's wall clock is too far from the leader's, so it could not replace this leader.
-        package var clockDiffers: Bool
 
         package init(
-            sequence: UInt64, commit: LogIndex, match: LogIndex, quarantined: Bool, grant: RecoveryGrant? = nil,
-            clockDiffers: Bool = false
+            sequence: UInt64, commit: LogIndex, match: LogIndex, quarantined: Bool, grant: RecoveryGrant? = nil
         ) {
             self.sequence = sequence
             self.commit = commit
             self.match = match
             self.quarantined = quarantined
             self.grant = grant
-            self.clockDiffers = clockDiffers
         }
     }
 

@@ -5,7 +5,7 @@ import SuanpanClearingModel
 //
 //     becomeLeader -> unknown --- near the median ---> agreed --- own wall and monotonic clock part ---> unknown
 //                        |                               |
-//                        +---- far from the median ------+----> skewed: transfers leadership to a voter that is near
+//                        +---- far from the median ------+----> skewed: the caller transfers the leadership
 //
 // The replies to heartbeats contain the voters' clocks. The first heartbeats leave together with the first entry of the
 // term. So the comparison delays nothing: a new leader has to wait for the commit of that entry anyway.
@@ -116,7 +116,7 @@ extension RaftReplica {
 
     /// Whether another voter's clock is better. If the clocks are split, the leader first waits until every live voter
     /// must have replied.
-    var clockUnfit: Bool {
+    package var hasWrongClock: Bool {
         switch clock {
         case .agreed: false
         case .skewed: true
@@ -128,10 +128,9 @@ extension RaftReplica {
         followers.allSatisfy { now - leaderSince >= Limits.electionTimeoutMinimum + delay(of: $0.replica) }
     }
 
-    /// Whether this follower's clock allows it to lead. This matters only if the leader transfers leadership because of
-    /// its own.
+    /// Whether a follower's clock allows it to lead: it agrees with this leader's, or else with the median.
     func hasFitClock(_ follower: FollowerProgress) -> Bool {
-        guard clockUnfit else { return true }
+        guard hasWrongClock else { return follower.clock?.aheadMicros.magnitude ?? 0 <= Limits.clockTolerance }
         guard let (low, high) = middleClocks, let sample = follower.clock else { return false }
         let wanted = if case .far = compareClocks(), high.magnitude < low.magnitude { high } else { low }
         return (sample.aheadMicros - wanted).magnitude <= Limits.clockTolerance

@@ -4,7 +4,7 @@ import SuanpanClearingModel
 // §4.2.3).
 //
 // When a process dies, its connections end. Its peers see this at slightly different times. One of the remaining voters
-// requests pre-votes at once, the others 15 to 30 ms later, and those that are behind last. A peer that has not seen
+// requests pre-votes at once, the others 15 to 30 ms later, and those that defer last. A peer that has not seen
 // the end yet refuses, and grants the pre-vote as soon as it sees it. A peer that grants a pre-vote campaigns later. A
 // peer that refuses because its own log is newer campaigns earlier.
 //
@@ -38,27 +38,26 @@ extension RaftReplica {
         startPreVote(&effects)
     }
 
-    /// How long after its election deadline this replica begins an election, because something is slow. One with a slow
-    /// disk lets the others try first. But it does campaign, because it may have the newest log.
+    /// How long after its election deadline this replica begins an election. One that defers lets the others try first.
+    /// But it does campaign, because it may have the newest log.
     private var campaignDelay: MonotonicTime.Span {
-        (leader.map(delay) ?? .zero) + (hasSlowDisk ? Limits.electionTimeoutMaximum : .zero)
+        (leader.map(delay) ?? .zero) + (defers ? Limits.disconnectElectionDelayMaximum * 4 + electionDelay : .zero)
     }
 
     /// A vote has become durable, however long that took. The next step of the election gets a whole timeout.
     mutating func awaitNextStep() { electionDeadline = max(electionDeadline, now + Limits.electionTimeoutMinimum) }
 
-    /// Whether this replica may campaign: it has no fence, it can read its log, and it is a voter.
+    /// Whether this replica may campaign: it has no fence, and it is a voter.
     ///
     /// Two kinds of non-voters campaign too, because nobody else may be able to win. They do not count themselves for a
     /// vote, a commit or a read, and they hand over after their first commit:
     /// - A leader that removes itself, until this change is committed (thesis §4.2.2). Only its log may have it.
     /// - A learner that has refused a candidate for an older log. That candidate takes the learner for a voter, and may
     ///   need its vote (docs/internals/decisions/0065-electable-on-disk.md).
-    var mayCampaign: Bool {
+    package var mayCampaign: Bool {
         let isLeaving = memberships.currentIndex > commit && memberships.previous.isVoter(me)
         let isNeeded = hasRefusedOlderLog && memberships.current.isLearner(me)
         return (memberships.current.isVoter(me) || isLeaving || isNeeded) && fence.isEmpty && !awaitsRecovery
-            && unreadableFor <= Limits.leaderSyncWarning
     }
 
     package var mayVote: Bool { !fence.contains(.noVote) && halted == nil }
@@ -92,6 +91,7 @@ extension RaftReplica {
     mutating func adoptTerm(of message: RaftMessage, _ effects: inout [RaftEffect]) -> Bool {
         if message.term < term { return refuseStale(message, &effects) }
         guard message.term > term else { return true }
+        if role == .leader { cause = transfer == nil ? .newerTerm : .transfer }
         switch message.body {
         case .preVoteReply(granted: true): return true
         case .preVote:
@@ -144,13 +144,13 @@ extension RaftReplica {
         matched = commit
         lastAcknowledged = .zero
         leaderSequence = 0
-        challenge = nil
     }
 
     // MARK: - Campaign
 
     private mutating func startPreVote(_ effects: inout [RaftEffect]) {
         role = .preCandidate
+        cause = quickRounds > 0 ? .leaderLost : .electionTimeout
         isElecting = true
         granted = [me]
         refused = []
@@ -173,7 +173,7 @@ extension RaftReplica {
             + randomSpan(upTo: Limits.disconnectElectionDelayMaximum)
     }
 
-    mutating func becomeCandidate(transfer: Bool, _ effects: inout [RaftEffect]) {
+    mutating func becomeCandidate(_ effects: inout [RaftEffect]) {
         term = term.next
         forgetTerm()
         role = .candidate
@@ -183,7 +183,6 @@ extension RaftReplica {
         granted = []
         refused = []
         hasRequestedVotes = false
-        candidacyIsTransfer = transfer
         hardStateChanged = true
         persistHardState(&effects)
         resetElectionDeadline()
@@ -201,7 +200,7 @@ extension RaftReplica {
 
     private mutating func requestVote(of voter: ReplicaID, _ effects: inout [RaftEffect]) {
         let candidacy = RaftMessage.Candidacy(
-            lastIndex: log.lastIndex, lastTerm: log.lastTerm, transfer: candidacyIsTransfer)
+            lastIndex: log.lastIndex, lastTerm: log.lastTerm, transfer: cause == .transfer)
         send(.vote(candidacy), to: voter, &effects)
     }
 
@@ -212,7 +211,7 @@ extension RaftReplica {
             granted.contains(voter) ? true : refused.contains(voter) ? false : nil
         }
         switch (outcome, role) {
-        case (.won, .preCandidate): becomeCandidate(transfer: false, &effects)
+        case (.won, .preCandidate): becomeCandidate(&effects)
         case (.won, .candidate): becomeLeader(&effects)
         case (.lost, _): role = .follower
         default: break
@@ -229,10 +228,6 @@ extension RaftReplica {
         _ message: RaftMessage, _ candidacy: RaftMessage.Candidacy, _ effects: inout [RaftEffect]
     ) {
         if role == .leader { notifyRemoved(message.from, candidacy, &effects) }
-        if leaderIsLive, yieldsChallenge(to: message) {
-            challenge?.granted = nil
-            return send(.preVoteReply(granted: true), to: message.from, term: message.term, &effects)
-        }
         let couldVote = message.term > term || (leader == nil && (vote == nil || vote == message.from))
         guard mayVote, couldVote, !leaderIsLive, isUpToDate(candidacy), !isRival(message, candidacy) else {
             // The refusal would end the sender's campaign for a term that a stalled disk may never store.
@@ -327,9 +322,9 @@ extension RaftReplica {
             if mayCampaign {
                 quickRounds = Self.quickRoundCount
                 electionDeadline = now
-                if isBehind || !isNext(after: node) {
+                if !isNext(after: node) {
                     let delay = Limits.disconnectElectionDelayMaximum
-                    electionDeadline = now + delay * (isBehind ? 4 : 1) + randomSpan(upTo: delay)
+                    electionDeadline = now + delay + randomSpan(upTo: delay)
                 }
             }
             reconsiderPreVote(&effects)

@@ -41,7 +41,7 @@ extension RaftReplica {
         guard halted == nil, index > log.startIndex else { return }
         holeIndex = min(holeIndex ?? index, index)
         fence.insert(.noCampaign)
-        if role == .leader { stepDown(&effects) }
+        if role == .leader { stepDown(because: .damage, &effects) }
         if role != .follower { becomeFollower(term: term, leader: nil, &effects) }
         finish(&effects)
     }

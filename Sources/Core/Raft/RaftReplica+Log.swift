@@ -114,7 +114,6 @@ extension RaftReplica {
     mutating func handleHeartbeat(_ from: ReplicaID, _ message: RaftMessage.Heartbeat, _ effects: inout [RaftEffect]) {
         guard heardLeader(from, &effects) else { return }
         leaderSequence = max(leaderSequence, message.sequence)
-        clockDiffers = message.clockDiffers
         if message.quarantined, !fence.contains(.noVote) { beginRecovery() }
         // What this replica acknowledged in this term is durable and agrees with the leader's log, also after a
         // restart, unless the log is now shorter. A recovering replica may have lost a truncation: compare its log

@@ -62,7 +62,7 @@ extension RaftReplica {
         guard followers[position].departing == nil else { return }
         followers[position].departing = memberships.currentIndex
         followers[position].departSequence = nil
-        followers[position].departBy = now + Limits.preferredLeaderStable
+        followers[position].departBy = now + Limits.longestRoundTrip
     }
 
     /// A replica outside the membership requests votes, so it does not know that it was removed. The leader notifies

@@ -6,18 +6,6 @@ import SuanpanClearingModel
 
 /// How slow the link to another replica is, and its disk.
 package struct PeerPace: Hashable, Sendable {
-    /// A connection of that replica's node.
-    package struct Link: Hashable, Sendable {
-        package var node: NodeID
-        /// The round trip, plus the wait that a write must expect at the other end.
-        package var time: MonotonicTime.Span
-
-        package init(node: NodeID, time: MonotonicTime.Span) {
-            self.node = node
-            self.time = time
-        }
-    }
-
     package var node: NodeID
     /// Includes the queues in both directions. Silence does not make it longer.
     package var roundTrip: MonotonicTime.Span
@@ -27,30 +15,22 @@ package struct PeerPace: Hashable, Sendable {
     package var longestSync: MonotonicTime.Span
     /// False while the replica is recovering or halted.
     package var mayVote: Bool
-    package var links: [Link]
 
     package init(
         node: NodeID, roundTrip: MonotonicTime.Span = .zero, syncAge: MonotonicTime.Span = .zero,
-        longestSync: MonotonicTime.Span = .zero, mayVote: Bool = true, links: [Link] = []
+        longestSync: MonotonicTime.Span = .zero, mayVote: Bool = true
     ) {
         self.node = node
         self.roundTrip = roundTrip
         self.syncAge = syncAge
         self.longestSync = longestSync
         self.mayVote = mayVote
-        self.links = links
     }
-
-    /// The wait that a write must expect there.
-    var syncTime: MonotonicTime.Span { max(syncAge, longestSync) }
 }
 
 extension RaftReplica {
     /// The usual election timeouts leave a quorum this long for each step of an election.
     private static let quickPace = Limits.heartbeatInterval * 2
-    /// A quorum is better than a leader's disk if it is this many times as fast. The wait for one and the same disk
-    /// varies twofold, because a write may first have to wait for the sync before it.
-    private static let betterFactor: UInt64 = 4
 
     /// Without a link to a replica, no time is added for it.
     func pace(of replica: ReplicaID) -> PeerPace {
@@ -96,51 +76,9 @@ extension RaftReplica {
 
     /// The least time that is enough for the other voters of some quorum; `nil` if too few are connected and may vote.
     private func fastestQuorum(by time: (PeerPace) -> MonotonicTime.Span) -> MonotonicTime.Span? {
-        // `Quorum.reached` finds the highest value, so the times count down from the largest number.
-        let fastest = Quorum.reached(by: memberships.current) { voter -> UInt64 in
-            if voter == me { return .max }
-            guard let pace = paces.first(where: { $0.node == voter.node }), pace.mayVote else { return 0 }
-            return .max - time(pace).nanoseconds
+        Quorum.fastest(in: memberships.current) { voter in
+            voter == me ? .zero : paces.first { $0.node == voter.node && $0.mayVote }.map(time)
         }
-        return fastest.flatMap { $0 > 0 ? MonotonicTime.Span(nanoseconds: .max - $0) : nil }
-    }
-
-    var hasSlowDisk: Bool { syncAge > Limits.leaderSyncWarning }
-
-    /// The follower that should lead instead of this leader, because disks have held it up for at least `time`, and
-    /// that follower has a far faster quorum. It may have voters that only the follower reaches.
-    ///
-    /// Changes nothing. It is `mutating` only to avoid a copy of the whole replica at every tick.
-    mutating func betterLeader(after time: MonotonicTime.Span) -> ReplicaID? {
-        // A leader that reaches all voters already has the fastest quorum, so only its own disk can be the cause.
-        let wait = paces.count + 1 < memberships.current.voters.count ? max(syncAge, stallOfFollowers) : syncAge
-        guard wait >= time else { return nil }
-        return follower(withQuorumFasterThan: wait)
-    }
-
-    private func follower(withQuorumFasterThan wait: MonotonicTime.Span) -> ReplicaID? {
-        let voters = memberships.current.voters
-        let fast = followers.filter { follower in
-            guard let pace = paces.first(where: { $0.node == follower.replica.node }) else { return false }
-            return voters.contains(follower.replica) && pace.mayVote && isResponsive(follower)
-                && (pace.roundTrip + pace.syncTime) * Self.betterFactor < wait
-        }
-        let own = voters.contains(me) && syncAge * Self.betterFactor < wait ? 1 : 0
-        let unreached = voters.filter { voter in voter != me && !paces.contains { $0.node == voter.node } }
-        let better = fast.filter { follower in
-            let links = pace(of: follower.replica).links.filter { $0.time * Self.betterFactor < wait }.map(\.node)
-            let reached = (fast.map(\.replica) + unreached).count { $0 == follower.replica || links.contains($0.node) }
-            return own + reached >= memberships.current.quorum
-        }
-        return better.filter(maySucceed).max { $0.match < $1.match }?.replica
-    }
-
-    /// How long the disks of its followers have held this leader up, if that is far longer than their recent syncs
-    /// took. Otherwise the quorum works, and the leader stays. The voters that it does not reach have nothing to write,
-    /// so they may only seem fast. Two leaders would then hand the shard back and forth before either has committed.
-    private var stallOfFollowers: MonotonicTime.Span {
-        let wait = min(fastestQuorum(by: \.syncAge) ?? .zero, now - leaderSince)
-        return wait > (fastestQuorum(by: \.longestSync) ?? .zero) * Self.betterFactor ? wait : .zero
     }
 
     // MARK: - Full links

@@ -17,7 +17,6 @@ extension RaftReplica {
         transfer = nil
         clock = .unknown
         clockSeen = (now, wall)
-        preferredStable = nil
         followers = []
         membershipChanged()
         announce(&effects)
@@ -42,11 +41,10 @@ extension RaftReplica {
     mutating func tickLeader(_ effects: inout [RaftEffect]) {
         guard hasQuorumContact else {
             RareEvent.steppedDownWithoutQuorum.happened()
+            cause = .noQuorum
             becomeFollower(term: term, leader: nil, &effects)
             return
         }
-        checkSyncAge(&effects)
-        guard role == .leader else { return }
         tickTransfer(&effects)
         if now >= heartbeatDue {
             scheduleHeartbeat()
@@ -250,7 +248,7 @@ extension RaftReplica {
             }
             let heartbeat = RaftMessage.Heartbeat(
                 sequence: sequence, commit: commit, match: follower.match, quarantined: follower.state == .quarantined,
-                grant: grant(for: follower), clockDiffers: follower.clockDiffers)
+                grant: grant(for: follower))
             send(.heartbeat(heartbeat), to: follower.replica, &effects)
         }
     }

@@ -118,6 +118,8 @@ extension RaftReplica {
         commit(through: reached, &effects)
         startReadRound(&effects)
         // This leader is removed, or it is a learner. The next leader sends the commit index to the others.
-        if memberships.currentIndex <= commit, !memberships.current.isVoter(me) { stepDown(&effects) }
+        if memberships.currentIndex <= commit, !memberships.current.isVoter(me) {
+            stepDown(because: .notVoter, &effects)
+        }
     }
 }

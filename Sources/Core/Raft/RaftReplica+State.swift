@@ -18,6 +18,7 @@ extension RaftReplica {
     }
     /// Whether this leader has committed an entry of its term. Only then it may serve reads and change the membership.
     package var hasCommittedInTerm: Bool { role == .leader && commit >= firstIndexOfTerm }
+    package var isTransferring: Bool { transfer != nil }
     package var cachedBytes: Int { log.cacheBytes }
 
     /// The term of an entry; `nil` outside `firstIndex - 1 ... lastIndex`.
@@ -37,7 +38,8 @@ extension RaftReplica {
         followers.filter { $0.departing == nil }.map {
             FollowerStatus(
                 replica: $0.replica, state: $0.state, match: $0.match, lag: max(0, log.lastIndex - $0.match),
-                lastHeard: $0.lastHeard, isResponsive: isResponsive($0), isVoter: membership.isVoter($0.replica))
+                lastHeard: $0.lastHeard, maySucceed: maySucceed($0), hasFitClock: hasFitClock($0),
+                isVoter: membership.isVoter($0.replica))
         }
     }
 }

@@ -70,7 +70,8 @@ extension RaftReplica {
     package mutating func recoverUnsafely(_ effects: inout [RaftEffect]) -> Bool {
         guard mayGoOnAlone, !fence.contains(.noCampaign) else { return false }
         fence.remove(.noVote)
-        becomeCandidate(transfer: false, &effects)
+        cause = .electionTimeout
+        becomeCandidate(&effects)
         appendOwn(.configuration, Membership(voters: [me]).encoded(), &effects)
         finish(&effects)
         return true

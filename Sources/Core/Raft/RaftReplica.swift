@@ -30,12 +30,18 @@ import SuanpanClearingModel
 package struct RaftReplica: Sendable {
     package let group: ShardID
     package let me: ReplicaID
-    /// The node that should lead whenever possible; see `wantsPreferredTransfer`.
+
+    // What the caller tells this replica about its node and its peers. All of it affects only timing, never safety.
+    /// The node that should lead whenever possible. Its election timeout is the shortest.
     package var preferred: NodeID?
-    /// Set by the caller while this replica has much to apply. It then lets others campaign first.
-    package var isBehind = false
-    /// Set by the caller, for the replicas with which this one can exchange messages; see RaftReplica+Pace.swift.
+    /// Whether another replica would make a better leader. This one then lets the others campaign first.
+    package var defers = false
+    /// For the replicas with which this one can exchange messages; see RaftReplica+Pace.swift.
     package var paces: [PeerPace] = []
+    /// Age of the node's oldest write that is not synced yet.
+    package var syncAge = MonotonicTime.Span.zero
+    /// Until this time the replica suspects no peer of failure, because their messages may still be unread.
+    package var suspectAfter: MonotonicTime
 
     // The Raft paper calls this "state on all servers".
     package internal(set) var role = RaftRole.follower
@@ -43,6 +49,8 @@ package struct RaftReplica: Sendable {
     var vote: ReplicaID?
     /// The leader of `term`, if this replica knows it.
     package internal(set) var leader: ReplicaID?
+    /// Why this replica has last begun a campaign, or lost its leadership.
+    package internal(set) var cause = RoleCause.electionTimeout
     package internal(set) var commit: LogIndex
     var log: RaftLog
     var memberships: MembershipHistory
@@ -66,9 +74,6 @@ package struct RaftReplica: Sendable {
     /// The latest time that an input contained.
     var now: MonotonicTime
     var wall = WallTime.zero
-    /// After the caller was blocked for a while, this replica first reads the messages that arrived meanwhile. Until
-    /// this time it suspects no peer of failure.
-    var suspectAfter: MonotonicTime
     var electionDeadline: MonotonicTime
     /// When this replica last heard from a leader, or last led itself. It stays when the leader is lost.
     package internal(set) var leaderHeardAt: MonotonicTime?
@@ -78,10 +83,6 @@ package struct RaftReplica: Sendable {
     var refusedPreVote: (message: RaftMessage, candidacy: RaftMessage.Candidacy, at: MonotonicTime)?
     /// Since it last knew a leader, this replica has refused a candidate whose log is older. See `mayCampaign`.
     var hasRefusedOlderLog = false
-    /// Age of the node's oldest write that is not synced yet.
-    var syncAge = MonotonicTime.Span.zero
-    /// For how long the caller has been unable to read a committed entry.
-    var unreadableFor = MonotonicTime.Span.zero
     /// Since it last knew a leader, this replica has taken part in an election. See `awaitsSlowElection`.
     var isElecting = false
     /// When that election has last waited for a slow sync.
@@ -112,16 +113,12 @@ package struct RaftReplica: Sendable {
     var matched: LogIndex
     var lastAcknowledged = LogIndex.zero
     var leaderSequence: UInt64 = 0
-    var challenge: Challenge?
-    /// What the last heartbeat of a leader has said about this replica's wall clock.
-    var clockDiffers = false
 
     // Candidate
     var granted: [ReplicaID] = []
     var refused: [ReplicaID] = []
     /// The candidate's own vote is durable, and it has requested the other votes.
     var hasRequestedVotes = false
-    var candidacyIsTransfer = false
 
     // Leader
     var followers: [FollowerProgress] = []
@@ -132,9 +129,6 @@ package struct RaftReplica: Sendable {
     /// The commit index in the last heartbeat.
     var broadcastCommitIndex = LogIndex.zero
     var transfer: Transfer?
-    var nextForcedTransfer: MonotonicTime
-    /// Since when the preferred voter is up to date, and whether it has got an entry that shows its disk's pace.
-    var preferredStable: (since: MonotonicTime, isProbed: Bool)?
     var reads = ReadRounds()
     var clock = LeaderClock.unknown
     /// Both clocks at the last input that contained them. Used while this replica leads.
@@ -198,7 +192,6 @@ package struct RaftReplica: Sendable {
         leaderSince = now
         heartbeatDue = now
         clockSeen = (now, .zero)
-        nextForcedTransfer = now
         announced = (false, term, nil)
         for replica in memberships.current.voters + memberships.current.learners { _ = noteIncarnation(replica) }
         _ = noteIncarnation(me)
@@ -226,11 +219,6 @@ package struct RaftReplica: Sendable {
         saveCommit(&effects)
     }
 
-    /// Suspects no other replica of failure at this moment, because their messages may still be unread.
-    package mutating func holdFailureDetection(_ now: MonotonicTime) {
-        suspectAfter = max(suspectAfter, now + MonotonicTime.Span(nanoseconds: 1))
-    }
-
     /// Handles a message of another replica. Messages may arrive in any order and more than once.
     package mutating func step(
         _ message: RaftMessage, now: MonotonicTime, wall: WallTime, _ effects: inout [RaftEffect]
@@ -253,9 +241,7 @@ package struct RaftReplica: Sendable {
         case .preVote(let candidacy): handlePreVote(message, candidacy, &effects)
         case .preVoteReply(let granted):
             // A refusal decides nothing: the replica may grant the pre-vote as soon as it misses the leader too.
-            guard granted, message.term == term.next else { return }
-            if role == .preCandidate { count(message.from, true, &effects) }
-            if role == .follower { countForChallenge(message.from, &effects) }
+            if granted, message.term == term.next, role == .preCandidate { count(message.from, true, &effects) }
         case .vote(let candidacy): handleVote(message, candidacy, &effects)
         case .voteReply(let granted):
             if role == .candidate, hasRequestedVotes { count(message.from, granted, &effects) }
@@ -302,9 +288,7 @@ package struct RaftReplica: Sendable {
 
     mutating func observe(_ now: MonotonicTime, _ wall: WallTime) {
         self.wall = wall
-        guard now > self.now else { return }
-        if now - self.now > Limits.heartbeatInterval * 2 { suspectAfter = now + Limits.heartbeatInterval }
-        self.now = now
+        self.now = max(self.now, now)
     }
 
     /// Remembers the newest incarnation of a node. Returns false if `replica` is an older one, which must be ignored.
@@ -340,7 +324,12 @@ package struct RaftReplica: Sendable {
 
     /// Saves the commit index once a second while it moves. It is only a hint, so nothing waits for this write.
     private mutating func saveCommit(_ effects: inout [RaftEffect]) {
-        guard commit > savedCommit, now - commitSavedAt >= .seconds(1) else { return }
+        if commit > savedCommit, now - commitSavedAt >= .seconds(1) { rewriteHardState(&effects) }
+    }
+
+    /// Writes the hard state although nothing waits for it. The caller can measure an idle disk with that write.
+    package mutating func rewriteHardState(_ effects: inout [RaftEffect]) {
+        guard halted == nil else { return }
         savedCommit = commit
         commitSavedAt = now
         effects.append(.persistHardState(hardState, durability.request()))
@@ -361,6 +350,7 @@ package struct RaftReplica: Sendable {
     /// The replica takes no part any more, and its log stays as it is.
     package mutating func halt(_ reason: HaltReason, _ effects: inout [RaftEffect]) {
         guard halted == nil else { return }
+        cause = .damage
         if role == .leader || leader != nil { becomeFollower(term: term, leader: nil, &effects) }
         halted = reason
         effects.append(.halted(reason))

@@ -73,6 +73,7 @@ public enum FrameType: UInt8, Sendable, CaseIterable {
     case removal = 84
     case resyncRequest = 85
     case resyncReply = 86
+    case trialLoad = 87
 }
 
 /// The first 16 bytes of every frame: length of the whole frame (32), type (8), cluster version (8), zero (16),

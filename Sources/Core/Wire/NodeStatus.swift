@@ -251,6 +251,14 @@ public struct NodeStatus: Codable, Hashable, Sendable {
         }
     }
 
+    /// Why a node leaves its clients to others, although its peers reach it.
+    public enum ClientTrouble: String, Codable, CaseIterable, Sendable {
+        /// Clients cannot reach it.
+        case cutOff
+        /// Its output has lately reached them late.
+        case slow
+    }
+
     public var cluster: String
     public var node: UInt32
     public var incarnation: UInt32
@@ -268,6 +276,10 @@ public struct NodeStatus: Codable, Hashable, Sendable {
     public var peers: [UInt32] = []
     /// The nodes whose links to this node lag far more than its other links; `nil` = not known.
     public var slowPeers: [NodeID]?
+    /// `nil` = none.
+    public var clientTrouble: ClientTrouble?
+    /// How long the writes of the log wait, if the disk has been slow for a second or more; otherwise `nil`.
+    public var slowSyncMs: Double?
     public var damagedRecords: UInt64 = 0
     public var repairedEntries: UInt64 = 0
     public var missingEntries: [Missing] = []

@@ -128,14 +128,30 @@ package final class SecureConnection: ChannelInboundHandler {
     /// Encrypted bytes that NIO has not written yet, and those in the kernel that TCP has not sent yet. Costs a system
     /// call.
     package var socketBytes: Int {
-        guard let context else { return 0 }
-        var inKernel: Int32 = 0
-        // SIOCOUTQNSD of <linux/sockios.h>. If the call fails, the number stays 0.
-        _ = try? context.pipeline.syncOperations.withUnsafeTransportIfAvailable(of: NIOBSDSocket.Handle.self) {
-            ioctl($0, 0x894B, &inKernel)
-        }
-        return Int(inKernel) + ((try? context.channel.syncOptions?.getOption(.bufferedWritableBytes)) ?? 0)
+        kernelBytes(Self.unsentRequest) + ((try? context?.channel.syncOptions?.getOption(.bufferedWritableBytes)) ?? 0)
     }
+    /// All output that the other machine has not acknowledged. But 0 if none of it is on its way, because then the
+    /// other program does not read. Costs up to three system calls.
+    package var undeliveredBytes: Int {
+        let unacknowledged = kernelBytes(Self.unacknowledgedRequest)
+        guard unacknowledged > 0, case let onItsWay = unacknowledged - kernelBytes(Self.unsentRequest), onItsWay > 0
+        else { return 0 }
+        return onItsWay + socketBytes + queuedBytes
+    }
+
+    /// SIOCOUTQ and SIOCOUTQNSD of <linux/sockios.h>.
+    private static let unacknowledgedRequest: UInt = 0x5411
+    private static let unsentRequest: UInt = 0x894B
+
+    /// 0 if the call fails.
+    private func kernelBytes(_ request: UInt) -> Int {
+        var bytes: Int32 = 0
+        _ = try? context?.pipeline.syncOperations.withUnsafeTransportIfAvailable(of: NIOBSDSocket.Handle.self) {
+            ioctl($0, request, &bytes)
+        }
+        return Int(bytes)
+    }
+
     /// Everything that this connection keeps in memory for its peer.
     package var waitingBytes: Int { queue.byteCount + heldBytes + unsentReplies }
 

@@ -47,6 +47,8 @@ extension ClearingNode {
         status.splits = engine.splits
         status.peers = peers.map(\.id).filter { engine.isConnected(to: $0) }.map(\.rawValue)
         status.slowPeers = engine.slowPeers
+        status.clientTrouble = engine.clientTrouble
+        status.slowSyncMs = engine.slowSync?.milliseconds
         status.damagedRecords = engine.metrics.damagedRecords
         for index in status.shards.indices {
             let shard = ShardID(status.shards[index].id)

@@ -107,6 +107,10 @@ extension ClearingNode {
     func throughGate(_ parts: [OutputQueue.Part], to id: ConnectionID) -> [OutputQueue.Part] {
         guard let gate = gates[id] else { return parts }
         defer { attend(to: gate, on: id) }
+        if gate.peer == nil, faults.link(to: nil).outgoing.bytesPerSecond != nil {
+            // All clients share one queue, as on a narrow uplink.
+            gate.lineIsFree = gates.values.lazy.filter { $0.peer == nil }.map(\.lineIsFree).max() ?? .zero
+        }
         return gate.send(parts, now: clock.monotonic)
     }
 

@@ -196,7 +196,9 @@ package final class ClearingNode: NIOScheduledCallbackHandler {
         limitClientMemory()
         for id in engine.slowReaders { engine.unsent(queuedBytes(on: id), on: id) }
         measureLinks(all: true)
-        engine.tick(now: clock.monotonic, wall: clock.wall, hasReadSockets: hasReadSockets)
+        let now = clock.monotonic
+        engine.measureClients(now: now) { (connections[$0]?.undeliveredBytes ?? 0) + (gates[$0]?.outgoingBytes ?? 0) }
+        engine.tick(now: now, wall: clock.wall, hasReadSockets: hasReadSockets)
         scheduleIteration()
     }
 

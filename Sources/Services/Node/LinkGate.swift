@@ -68,6 +68,15 @@ package final class LinkGate {
     /// are only delayed are on their way.
     package func unsentBytes(now: MonotonicTime) -> Int { outgoing.unsentBytes(now: now) }
 
+    /// All output that the gate holds.
+    var outgoingBytes: Int { outgoing.heldBytes }
+
+    /// When a limited bandwidth has carried the output so far. Set it to let further output wait behind that of others.
+    var lineIsFree: MonotonicTime {
+        get { outgoing.lineIsFree }
+        set { outgoing.lineIsFree = newValue }
+    }
+
     var holdsIncoming: Bool { isBroken || incoming.mustWait }
 
     /// When the owner must call `release` next; `nil` while nothing waits.
@@ -106,7 +115,7 @@ private struct Direction {
     private var held: [Held] = []
     private(set) var heldBytes = 0
     /// When the link has carried everything that waits, at its rate.
-    private var lineIsFree = MonotonicTime.zero
+    var lineIsFree = MonotonicTime.zero
     /// Bytes that had to wait because of a fault.
     private(set) var delayedBytes: UInt64 = 0
 

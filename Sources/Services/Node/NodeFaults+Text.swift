@@ -23,9 +23,10 @@ extension NodeFaults {
         var kinds: [(kind: String, peer: String)] = []
         for link in links {
             let ways = [link.incoming, link.outgoing]
-            if ways.contains(where: \.isPartitioned) { kinds.append(("partition", "\(link.peer)")) }
-            if ways.contains(where: \.isSlow) { kinds.append(("slow", "\(link.peer)")) }
-            if ways.contains(where: \.breaks) { kinds.append(("reset", link.peer == 0 ? "clients" : "\(link.peer)")) }
+            let peer = link.peer == 0 ? "clients" : "\(link.peer)"
+            if ways.contains(where: \.isPartitioned) { kinds.append(("partition", peer)) }
+            if ways.contains(where: \.isSlow) { kinds.append(("slow", peer)) }
+            if ways.contains(where: \.breaks) { kinds.append(("reset", peer)) }
         }
         if areClientsPartitioned { kinds.append(("partition", "clients")) }
         if !disk.isClear { kinds.append(("disk", "")) }

@@ -10,7 +10,7 @@ struct FaultFormat {
     private static let bytesOfRecord = 128.0
     private static let units: [(name: String, bytes: UInt64)] = [("MB", 1_000_000), ("KB", 1_000), ("B", 1)]
 
-    private static let linkKeys = ["node", "from", "to", "one-way"]
+    private static let linkKeys = ["node", "from", "to", "one-way", "clients"]
     private static let paceKeys = ["delay", "bandwidth"]
     private static let diskKeys = ["node", "stall", "slow", "full", "fail-write", "fail-sync"]
 
@@ -32,8 +32,8 @@ struct FaultFormat {
             let block = try value.block("'restart'", keys: ["node", "program"])
             return .restart(try target(try block.required("node")), program: try block["program"]?.text("program"))
         case .wipe: return .wipe(try target(value))
-        case .partition: return .partition(try links(value, kind, moreKeys: ["clients"]))
-        case .reset: return .reset(try links(value, kind, moreKeys: ["clients"]))
+        case .partition: return .partition(try links(value, kind))
+        case .reset: return .reset(try links(value, kind))
         case .slow: return .slow(try links(value, kind, moreKeys: Self.paceKeys), try pace(value))
         case .disk: return try disk(value)
         case .clock: return try clock(value)
@@ -151,8 +151,7 @@ struct FaultFormat {
         let forms = ["node", "from", "clients"].filter { block[$0] != nil }
         let isPair = forms == ["from"]
         guard forms.count == 1, isPair || (block["to"] == nil && block["one-way"] == nil) else {
-            let clients = moreKeys.contains("clients") ? ", or 'clients'" : ""
-            throw value.error("it is not clear which links are meant", "give 'node', or 'from' and 'to'\(clients)")
+            throw value.error("it is not clear which links are meant", "give 'node', or 'from' and 'to', or 'clients'")
         }
         if let clients = block["clients"] { return .clients(try target(clients)) }
         guard isPair else { return try around(try block.required("node")) }

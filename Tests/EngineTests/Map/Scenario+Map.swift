@@ -34,7 +34,9 @@ extension Scenario {
     var isAtRest: Bool {
         guard let census = cluster.census, census.isAtRest else { return false }
         return cluster.running.allSatisfy {
-            ($0.engine?.map == census.map || $0.engine?.isDropped == true)
+            // A node that was down when the map dropped it has not been told to remove its replicas.
+            if $0.engine?.isDropped == true, $0.log.count(where: { $0.kind == .recovered }) > 1 { return true }
+            return ($0.engine?.map == census.map || $0.engine?.isDropped == true)
                 && $0.engine?.inspectedGroups == census.map.shards(of: $0.node).count
         }
     }

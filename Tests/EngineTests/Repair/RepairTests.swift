@@ -331,16 +331,15 @@ final class TestPeer {
     func sendHeartbeat() {
         var heartbeat = WireWriter()
         func zeros(_ count: Int) { heartbeat.bytes += repeatElement(0, count: count) }
-        heartbeat.u8(0)
         zeros(8)
-        // The open window; then the settled one, five times, empty lists, and two blank marks of disks.
+        // The open window; then the settled one, six times, empty lists, and two blank marks of disks.
         heartbeat.u32(1)
-        zeros(4 + 28 + 12 + 40)
+        zeros(4 + 32 + 12 + 40)
         // One summary, which is blank apart from its shard; no disputes and no forks.
         heartbeat.u16(1)
         zeros(48)
         heartbeat.id(ShardID(1))
-        zeros(33 + 4)
+        zeros(33 + 7 + 4)
         send(.nodeHeartbeat, heartbeat.bytes)
     }
 

@@ -8,8 +8,13 @@ struct LinkOptions: ParsableArguments {
     @Option(help: "Only the links to these nodes (default: to all others).", completion: .targets)
     var to: String?
     @Flag(help: "With --to: only what goes to these nodes. What they send still arrives.") var oneWay = false
+    @Flag(help: "The links to all clients, instead of those to the other nodes.") var clients = false
 
     func links() throws -> Fault.Links {
+        if clients {
+            guard to == nil, !oneWay else { throw Failure.usage("--clients goes without --to and --one-way") }
+            return .clients(try options.read())
+        }
         if to == nil, oneWay { throw Failure.usage("--one-way needs --to: name the nodes that receive nothing") }
         if options.target == "ring" {
             guard to == nil else { throw Failure.usage("'ring' means all nodes: leave --to out") }
@@ -32,22 +37,12 @@ struct FaultPartition: AsyncParsableCommand {
               suanpan fault partition 1 --to 2 --for 2s
             """)
     @OptionGroup var links: LinkOptions
-    @Flag(help: "Partition from the clients instead of the other nodes.") var clients = false
     @Flag(help: "Reset the connections instead, after every reconnect.") var reset = false
     @OptionGroup var duration: FaultOptions
 
-    func run() async throws { try await duration.inject(fault(), in: links.options.workspace) }
-
-    private func fault() throws -> Fault {
-        guard clients else {
-            let meant = try links.links()
-            return reset ? .reset(meant) : .partition(meant)
-        }
-        guard links.to == nil, !links.oneWay else {
-            throw Failure.usage("--clients goes without --to and --one-way")
-        }
-        let meant = Fault.Links.clients(try links.options.read())
-        return reset ? .reset(meant) : .partition(meant)
+    func run() async throws {
+        let meant = try links.links()
+        try await duration.inject(reset ? .reset(meant) : .partition(meant), in: links.options.workspace)
     }
 }
 
@@ -55,7 +50,8 @@ struct FaultSlow: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "slow", abstract: "Add latency to links, or limit their bandwidth.",
         discussion: """
-            A connection closes if more than 64 MiB are queued on it, or if it is silent for a second.
+            A connection closes if more than 64 MiB are queued on it, or if it is silent for a second. With \
+            --clients, all clients of a node share the bandwidth for its replies. Operators are not slowed.
 
             Example:
               suanpan fault slow 1 --to 2 --delay 30ms --for 2s

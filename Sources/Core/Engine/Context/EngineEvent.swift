@@ -42,13 +42,14 @@ package struct EngineEvent: Sendable {
         case refusedByPeer = "refused_by_peer"
         case connectionRefused = "connection_refused"
         case unreachedByClients = "unreachable_by_clients"
+        case slowToClients = "slow_to_clients"
         case leadsForClientsAgain = "leadership_allowed"
         // Groups and their replicas
         case leader = "leader_elected"
         case leadershipLost = "leadership_lost"
         case noLeader = "no_leader"
         case leadersRestored = "leaders_restored"
-        case returnsToPreferredLeader = "leadership_transfer"
+        case leadershipTransfer = "leadership_transfer"
         case shardReady = "shard_ready"
         case directoryChange = "directory_change"
         case secretRefused = "secret_refused"
@@ -133,12 +134,13 @@ package struct EngineEvent: Sendable {
             case .refusedByPeer: (.error, "peer refuses this node")
             case .connectionRefused: (.warning, "connection refused")
             case .unreachedByClients: (.warning, "clients cannot reach this node; it transfers leadership")
+            case .slowToClients: (.warning, "replies reach most clients late; this node leaves them to others")
             case .leadsForClientsAgain: (.notice, "this node may lead for clients again")
             case .leader: (.notice, "this node is now the leader")
             case .leadershipLost: (.notice, "leadership lost")
             case .noLeader: (.error, "this node knows no leader of these shards")
             case .leadersRestored: (.notice, "this node knows a leader of every shard again")
-            case .returnsToPreferredLeader: (.info, "shard returns to its preferred leader")
+            case .leadershipTransfer: (.notice, "this node hands its leadership over")
             case .shardReady: (.notice, "shard ready")
             case .directoryChange: (.notice, "directory change submitted")
             case .secretRefused: (.error, "a second cluster secret was refused; the first one stays")

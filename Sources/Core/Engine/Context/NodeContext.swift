@@ -22,6 +22,7 @@ final class NodeContext {
     /// When `wall` was read. During a loop iteration, `now` moves on.
     private(set) var wallReadAt: MonotonicTime
     private(set) var clock: SteadyClock
+    var stall = OwnStall()
     /// The number of this loop iteration.
     var iteration: UInt64 = 1
     private var nextToken: UInt64 = 1
@@ -69,6 +70,9 @@ final class NodeContext {
     // MARK: Time
 
     func advance(to now: MonotonicTime) { self.now = max(self.now, now) }
+
+    /// Whether the node has had time to read what others sent, so that it may take them for silent or late.
+    var maySuspect: Bool { now >= stall.suspectAfter }
 
     /// - Parameter newestEntry: returns the latest ledger time in the logs of this node.
     func observe(_ now: MonotonicTime, _ wall: WallTime, newestEntry: () -> WallTime) {

@@ -1,6 +1,7 @@
 import SuanpanClearingModel
 
-/// Detects that clients cannot reach this node, while its peers can. Then no election happens by itself.
+/// Detects that this node does not serve its clients, while its peers reach it. Then no election happens by itself.
+/// Either its output reaches most clients late (`Delivery`), or clients do not reach it at all:
 ///
 /// ```
 ///   client ──✗──▶ leader          transfers leadership, if it misses more accounts than it hears
@@ -12,7 +13,7 @@ import SuanpanClearingModel
 /// connections give nobody more weight. docs/internals/decisions/0021-partial-reachability.md has the reasons.
 struct ClientReach {
     /// An account counts as heard for this long after its last bytes.
-    private static let memory = MonotonicTime.Span.seconds(2)
+    static let memory = MonotonicTime.Span.seconds(2)
     /// One account alone may be wrong or hostile. It moves the leaders of a node at most once in this time.
     private static let loneInterval = MonotonicTime.Span.seconds(60)
     /// After this time the missed accounts may never return, and the node tries to lead again.
@@ -27,17 +28,38 @@ struct ClientReach {
     /// The accounts that could not reach this node, and have not reached it since.
     private var missed: Set<ParticipantID> = []
     private var missedAt: MonotonicTime?
+    /// The lag that more than half of the accounts have.
+    private(set) var lag = Lag()
+    /// Until when this node leaves its clients to others because of that lag, and how long such a retreat lasts.
+    private var retreat: (endsAt: MonotonicTime, length: MonotonicTime.Span)?
 
     init(now: MonotonicTime) { startedAt = now }
 
     /// Whether this node must leave the leadership to others.
     var isUnreached: Bool { !missed.isEmpty }
     var missedAccounts: Int { missed.count }
+    /// Whether its output has reached clients late, and the node has not waited long enough to try again.
+    func isSlow(now: MonotonicTime) -> Bool { retreat.map { now < $0.endsAt } ?? false }
     /// Whether clients have used this node lately.
     var isInUse: Bool { !heard.isEmpty }
 
     /// Whether this node has just started, and nothing shows yet that clients find it.
     func isUntried(now: MonotonicTime) -> Bool { !hasMetClient && now - startedAt < Self.trial }
+
+    /// Call this at every heartbeat. Only clients can show that a fault is over. So the node has to try again, and it
+    /// waits twice as long after each try that has failed.
+    ///
+    /// - Parameter lags: one for each account, in ascending order.
+    mutating func measure(_ lags: [MonotonicTime.Span], now: MonotonicTime) {
+        lag.add(lags.isEmpty ? .zero : lags[(lags.count - 1) / 2], now: now)
+        guard lag.atLeast > Lag.harmless else { return }
+        if lags.count == 1, let missedAt, now - missedAt < Self.loneInterval { return }
+        var length = Self.loneInterval
+        if let retreat, now - retreat.endsAt < Self.longestRetreat {
+            length = now < retreat.endsAt ? retreat.length : min(retreat.length * 2, Self.longestRetreat)
+        }
+        retreat = (now + length, length)
+    }
 
     /// Call this for each connection once a second, and when it ends.
     mutating func note(_ connection: Connection, now: MonotonicTime) {
@@ -59,6 +81,45 @@ struct ClientReach {
         guard !isUnreached, stuck.count > heard.count, stuck.count > 1 || age >= Self.loneInterval else { return }
         missed = stuck
         missedAt = now
+    }
+}
+
+/// How late the network delivers the output of one connection. It times one byte at a time, until the client's machine
+/// has acknowledged it.
+struct Delivery {
+    /// What TLS adds to a record, and the most bytes in one (RFC 8446, 5.1 and 5.2).
+    private static let record = (overhead: 22, bytes: 1 << 14)
+
+    /// The end of the output, as if each of its parts had records of its own. So it grows at least as fast as what the
+    /// kernel counts, and later output cannot make a delivered byte seem undelivered.
+    private var position = 0
+    /// The position of the byte that was timed last, and when that began.
+    private var mark = (position: 0, at: MonotonicTime(0))
+    private var isTiming = false
+    private var wasLate = false
+    /// That byte's time beyond the longest usual round trip.
+    private(set) var lag = MonotonicTime.Span.zero
+
+    mutating func wrote(bytes: Int, parts: Int) {
+        position += bytes + (parts + bytes / Self.record.bytes) * Self.record.overhead
+    }
+
+    /// - Parameter undelivered: costs system calls, so it is asked only when a byte would be late.
+    mutating func measure(undelivered: () -> Int, now: MonotonicTime) {
+        let late = now - (mark.at + LinkQuality.longestUsual)
+        if isTiming {
+            guard late > Lag.harmless else { return }
+            isTiming = position - undelivered() < mark.position
+            lag = isTiming ? max(lag, late) : wasLate ? late : .zero
+            wasLate = isTiming
+        }
+        guard !isTiming else { return }
+        if position > mark.position {
+            (mark, isTiming) = ((position, now), true)
+        } else if late > lag + ClientReach.memory {
+            // The connection is idle, so nothing shows that the fault lasts.
+            lag = .zero
+        }
     }
 }
 
@@ -92,11 +153,35 @@ extension Connection {
 }
 
 extension Links {
+    /// The open connections of participants. Operators and backups may be anywhere, and move no leader.
+    private var participants: some Sequence<Connection> {
+        connections.all.lazy.filter { $0.isOpenClient && $0.accountID != .none }
+    }
+
+    /// Runs at every heartbeat. An account has the lag of its worst connection.
+    func measureClients(_ undeliveredBytes: (ConnectionID) -> Int) {
+        var lags: [ParticipantID: MonotonicTime.Span] = [:]
+        var hasLag = false
+        for client in participants {
+            client.delivery.measure(undelivered: { undeliveredBytes(client.id) }, now: now)
+            if client.delivery.lag > .zero { hasLag = true }
+        }
+        for client in participants where hasLag {
+            lags[client.accountID] = max(lags[client.accountID] ?? .zero, client.delivery.lag)
+        }
+        let wasSlow = clientReach.isSlow(now: now)
+        clientReach.measure(lags.values.sorted(), now: now)
+        guard !wasSlow, clientReach.isSlow(now: now) else { return }
+        context.emit(
+            .slowToClients,
+            ["milliseconds": "\(Int(clientReach.lag.atLeast.milliseconds))", "action": "check the clients' network"])
+    }
+
     /// Runs once a second.
     func watchClientReach() {
         for peer in peers { peer.redirects.review(now: now) }
         // After a stall, the clients' bytes may still be unread.
-        guard linkWatch.maySuspect(now) else { return }
+        guard context.maySuspect else { return }
         for connection in connections.all { clientReach.note(connection, now: now) }
         let wasUnreached = clientReach.isUnreached
         clientReach.evaluate(redirected: peers.flatMap { $0.heartbeat?.redirected ?? [] }, now: now)

@@ -43,6 +43,8 @@ final class Connection {
     var takenBytes = 0
     /// Output that the other side has not taken yet. Known only for peers, and for connections with subscriptions.
     var unsentBytes = 0
+    /// Measured only for participants.
+    var delivery = Delivery()
     /// Whether `Subscriptions` waits for the other side to take more output.
     var isSlow = false
     let openedAt: MonotonicTime

@@ -55,11 +55,16 @@ extension Links {
     }
 
     /// Tells the clients that a peer has fallen silent. Subscribers expect no reply, so they would notice it much
-    /// later.
-    func warnClients(of silent: Peer) {
+    /// later. Or tells them that the peer sends them away: its own refusals would wait behind its late output.
+    func warnClients(of peer: Peer, isLate: Bool = false) {
         for client in connections.all where !client.isClosing && client.authority.operatorName == nil {
             guard case .client = client.kind, client.authority.backupName == nil else { continue }
-            client.output.write { $0.frame(.suspicion, request: 0) { $0.id(silent.node) } }
+            client.output.write {
+                $0.frame(.suspicion, request: 0) {
+                    $0.id(peer.node)
+                    if isLate { $0.u8(1) }
+                }
+            }
             markDirty(client)
         }
     }
@@ -75,8 +80,6 @@ extension Links {
     /// Ends silent connections to peers, so that the nodes connect again. TCP alone would recover too slowly. If the
     /// network fails for 14 seconds, TCP may wait another 14 seconds before it sends the next packet.
     func endSilentLinks() {
-        let pause = linkWatch.noteStall(now)
-        if pause >= Limits.minimumTimeout { context.emit(.nodeStalled, ["milliseconds": "\(Int(pause.milliseconds))"]) }
         for peer in peers {
             // Heartbeats follow each other closely however long the link is, but the first one needs a round trip.
             let limit = peer.heartbeat == nil ? Limits.longestRoundTrip : Limits.linkSilence
@@ -85,7 +88,7 @@ extension Links {
     }
 
     private func endIfSilent(_ link: Connection, for limit: MonotonicTime.Span) {
-        guard linkWatch.isSilent(link, for: limit, now: now) else { return }
+        guard context.maySuspect, !link.isClosing, now - link.heardAt >= limit else { return }
         reset(link, "does not respond")
         context.emit(.linkSilent, ["peer": link.authority.summary])
     }
@@ -109,12 +112,12 @@ extension Links {
                 // A network failure may have interrupted a handshake between two nodes. The other node dials meanwhile.
                 if connection.authority.node != nil {
                     endIfSilent(connection, for: Limits.longestRoundTrip)
-                } else if linkWatch.maySuspect(now), now - connection.openedAt >= .seconds(5) {
+                } else if context.maySuspect, now - connection.openedAt >= .seconds(5) {
                     refuseAndClose(connection, .malformed, "no hello within 5 s")
                 }
             }
             // A link between nodes may be slow. `endSilentLinks` ends it if it is dead.
-            if connection.authority.node == nil, linkWatch.maySuspect(now), let began = connection.frameBegan,
+            if connection.authority.node == nil, context.maySuspect, let began = connection.frameBegan,
                 now - began >= Limits.frameTime
             {
                 refuseAndClose(connection, .malformed, "a frame did not arrive whole within 30 s")

@@ -21,7 +21,6 @@ final class Links: NodePart {
     var clientReach: ClientReach
     var peers: [Peer]
     var leaders: LeaderTable
-    var linkWatch = LinkWatch()
 
     init(_ context: NodeContext) {
         self.context = context
@@ -82,7 +81,10 @@ final class Links: NodePart {
         connection.takenBytes += connection.output.byteCount
         context.metrics.bytesSent += UInt64(connection.output.byteCount)
         if case .peer = connection.kind { context.metrics.bytesSentToPeers += UInt64(connection.output.byteCount) }
-        return connection.output.drain()
+        let bytes = connection.output.byteCount
+        let parts = connection.output.drain()
+        connection.delivery.wrote(bytes: bytes, parts: parts.count)
+        return parts
     }
 
     // MARK: Sending

@@ -51,6 +51,8 @@ final class Peer {
     }
 
     var isConnected: Bool { connection != nil }
+    /// Whether the peer is connected, and not silent for longer than is usual for it.
+    var isAlive: Bool { isConnected && !silence.isSuspicious }
     /// When the last bytes arrived; `nil` = this process has never been connected to the peer.
     var heardAt: MonotonicTime? { connection?.heardAt ?? heardBefore }
     /// Whether its replica of a shard has all runs, as far as this node knows.
@@ -108,9 +110,9 @@ final class Peer {
     }
 
     /// Whether the peer has just been silent for too long. Call it at every tick.
-    func fallsSilent(now: MonotonicTime) -> Bool {
+    func fallsSilent(_ stall: OwnStall, now: MonotonicTime) -> Bool {
         guard let connection else { return false }
-        return silence.becomesSuspicious(heardAt: connection.heardAt, now: now)
+        return silence.becomesSuspicious(heardAt: connection.heardAt, stall, now: now)
     }
 
     func disconnected() {

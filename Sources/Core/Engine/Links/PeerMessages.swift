@@ -30,8 +30,10 @@ struct NodeHeartbeat: WireStruct, Equatable {
     struct Leadership: WireStruct, Equatable {
         var shard: ShardID
         var term: Term
-        /// `nil` before the leader has applied the first entry of its term: then it may not know all commits.
+        /// `nil` before the first entry of its term is committed: then the leader may not know all commits.
         var commit: LogIndex?
+        /// Whether it has applied that entry.
+        var isReady = false
         /// Whether it would decide a payment now: see `ShardAvailability`.
         var canDecide = false
         /// Whether it takes new payments by the rules that it has: see `RulesWatch`.
@@ -42,16 +44,16 @@ struct NodeHeartbeat: WireStruct, Equatable {
             try coder.field(&shard)
             try coder.field(&term)
             try coder.field(&commit)
+            try coder.field(&isReady, "flag that a leader is ready")
             try coder.field(&canDecide, "flag that a leader can decide")
             try coder.field(&hasRules, "flag that a leader has the rules")
         }
     }
 
-    /// The node has too little disk space for new work, so it must not become a leader.
-    var isDiskFull = false
     /// See `ClientReach`.
-    var isUnreached = false
     var isUntried = false
+    /// The sender's output reaches clients late, and it has given all its shards to other leaders.
+    var hasLeftClients = false
     /// The directory version that this node has applied. Zero if the node has no replica of the directory.
     var directoryVersion: DirectoryVersion
     /// As the directory has committed them.
@@ -62,13 +64,15 @@ struct NodeHeartbeat: WireStruct, Equatable {
     var echo: MonotonicTime?
     /// The sender's `Peer.ownDelay` for this link.
     var delay = MonotonicTime.Span.zero
+    /// The sender's `LinkQuality.ownLag` for this link.
+    var lag = MonotonicTime.Span.zero
     /// How slow the sender's disk is; see `PeerPace`.
     var syncAge = MonotonicTime.Span.zero
     var longestSync = MonotonicTime.Span.zero
     var leads: [Leadership]
     var hashes: [StateHash]
     /// The nodes that the sender is connected to.
-    var links: [PeerPace.Link] = []
+    var links: [NodeID] = []
     /// The accounts that the sender keeps sending to the receiver: see `Redirects`.
     var redirected: [ParticipantID] = []
     /// The shards whose replicas on the sender lack sorted runs.
@@ -84,7 +88,6 @@ struct NodeHeartbeat: WireStruct, Equatable {
 
     static let blank = NodeHeartbeat(directoryVersion: .zero, windows: .first, sentAt: .zero, leads: [], hashes: [])
     mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
-        try coder.field(&isDiskFull, "flag of a full disk")
         try coder.field(&directoryVersion)
         try coder.field(&windows.open)
         try coder.field(&windows.settled)
@@ -92,14 +95,15 @@ struct NodeHeartbeat: WireStruct, Equatable {
         try coder.field(&sentAt)
         try coder.field(&echo)
         try coder.span(&delay)
+        try coder.span(&lag)
         try coder.span(&syncAge)
         try coder.span(&longestSync)
         try coder.list(&leads, countAs: UInt16.self, "leaderships", atMost: Int(UInt16.max))
         try coder.list(&hashes, countAs: UInt16.self, "state hashes", atMost: Int(UInt16.max))
-        try coder.list(&links, countAs: UInt16.self, "links", atMost: Limits.maximumNodes)
+        try coder.ids(&links, countAs: UInt16.self, "links", atMost: Limits.maximumNodes)
         try coder.ids(&redirected, countAs: UInt16.self, "redirected accounts", atMost: Redirects.most)
-        try coder.field(&isUnreached, "flag of clients that are cut off")
         try coder.field(&isUntried, "flag of a node without clients")
+        try coder.field(&hasLeftClients, "flag of a node that has left its clients")
         try coder.ids(&lackingRuns, countAs: UInt16.self, "shards that lack sorted runs", atMost: Limits.maximumShards)
         try coder.field(&mark)
         try coder.field(&receiverMark)
@@ -108,16 +112,7 @@ struct NodeHeartbeat: WireStruct, Equatable {
         try coder.list(&forks, countAs: UInt16.self, "forks", atMost: Limits.maximumShards + 1)
     }
 
-    func hasLink(to node: NodeID) -> Bool { links.contains { $0.node == node } }
-}
-
-extension PeerPace.Link: WireStruct {
-    package static var blank: Self { Self(node: NodeID(1), time: .zero) }
-
-    package mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
-        try coder.field(&node)
-        try coder.span(&time)
-    }
+    func hasLink(to node: NodeID) -> Bool { links.contains(node) }
 }
 
 /// How far a node's log was durable in one boot, which is one life of its process.
@@ -153,7 +148,7 @@ struct ResyncRequest: WireStruct {
 
 extension FieldCoder {
     /// Whole milliseconds in four bytes, so that no sum of such times can overflow.
-    fileprivate mutating func span(_ value: inout MonotonicTime.Span) throws(WireError) {
+    mutating func span(_ value: inout MonotonicTime.Span) throws(WireError) {
         var milliseconds = UInt32(clamping: value.nanoseconds / 1_000_000)
         try field(&milliseconds)
         value = .milliseconds(UInt64(milliseconds))

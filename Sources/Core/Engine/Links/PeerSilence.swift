@@ -12,8 +12,6 @@ import SuanpanClearingModel
 /// All shards share the connection. Every byte on it shows that the process lives.
 package struct PeerSilence: Sendable {
     private static let memory = MonotonicTime.Span.seconds(5)
-    /// If more time passes between two ticks, this node was stalled itself. The rest of that time does not count.
-    private static let longestStep = MonotonicTime.Span.milliseconds(25)
 
     private var checkedAt = MonotonicTime(0)
     private var silence = MonotonicTime.Span.zero
@@ -30,18 +28,21 @@ package struct PeerSilence: Sendable {
         return max(Limits.minimumTimeout, MonotonicTime.Span(nanoseconds: usual.nanoseconds * 3 / 2))
     }
 
+    /// Whether the present silence is too long, as of the last tick.
+    package var isSuspicious: Bool { silence >= timeout }
+
     /// Whether the silence has just become longer than the timeout. Call it at every tick, after reading the sockets.
     ///
     /// - Parameter heardAt: when the last bytes arrived.
-    package mutating func becomesSuspicious(heardAt: MonotonicTime, now: MonotonicTime) -> Bool {
+    package mutating func becomesSuspicious(heardAt: MonotonicTime, _ stall: OwnStall, now: MonotonicTime) -> Bool {
         defer { checkedAt = now }
         guard heardAt < checkedAt else {
             remember(now)
             return false
         }
-        let wasWithinTimeout = silence < timeout
-        silence = silence + min(now - checkedAt, Self.longestStep)
-        return wasWithinTimeout && silence >= timeout
+        let wasSuspicious = isSuspicious
+        silence = silence + stall.listened
+        return isSuspicious && !wasSuspicious
     }
 
     /// The silence is over.

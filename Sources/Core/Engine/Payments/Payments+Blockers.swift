@@ -114,12 +114,10 @@ extension Payments {
         let group = shard.group
         guard let leader = leader(of: shard.shard), !replicas.isDiskFull, !shard.areRunsBehind,
             !shard.ledger.openDays.isEmpty, now < shard.rules.paysUntil, group.mayStamp(in: context),
-            stall(of: group) < .milliseconds(500) + leader.commitTime * 2, !leader.waitsAfterLoss
+            stall(of: group) < Limits.slowSync + leader.commitTime * 2, !leader.waitsAfterLoss
         else { return false }
-        return Quorum.outcome(of: group.raft.membership) { voter in
-            voter.node == me.node
-                || links.peer(voter.node)?.heardAt.map { now - $0 < ShardAvailability.longestGap } == true
-        } == .won
+        return Quorum.outcome(of: group.raft.membership) { $0.node == me.node || links.peer($0.node)?.isAlive == true }
+            == .won
     }
 
     /// How long a leader has waited for its oldest entry that is not applied.
@@ -133,10 +131,7 @@ extension Payments {
         for shard in replicas.groups.clearing where shard.isReady {
             var isDelayed = false
             for (position, other) in shard.group.comparison.others.enumerated() {
-                guard let heard = links.peer(other.node)?.heardAt else { continue }
-                if now - heard <= ShardAvailability.longestGap,
-                    shard.group.applied - other.summary.applied.index <= 2 * Limits.maximumUncommittedEntries
-                {
+                if links.peer(other.node)?.isAlive == true, !other.summary.standing.handicaps[.behind] {
                     shard.group.comparison.others[position].promptAt = now
                 } else if let promptAt = other.promptAt, now - promptAt < .seconds(2) {
                     // After this time, its subscribers have left.

@@ -44,7 +44,7 @@ final class CreditRouter: NodePart {
         }
         let leader = links.leaders[shard].flatMap { links.peer($0.node) }
         let lead = leader?.heartbeat?.leads.first { $0.shard == shard }
-        if let leader, lead != nil, isGood(leader) { return lead?.commit != nil && send(message, to: leader) }
+        if let leader, lead != nil, isGood(leader) { return lead?.isReady == true && send(message, to: leader) }
         // This node does not hear of an election beyond a cut link. So any replica there may lead.
         let hidden = links.peers.filter { peer in
             !isGood(peer) && (peer === leader || context.map.wanted(shard).contains(peer.node))
@@ -52,11 +52,11 @@ final class CreditRouter: NodePart {
         let relays = links.peers.filter { relay in
             isGood(relay) && hidden.contains { relay.heartbeat?.hasLink(to: $0.node) == true }
         }
-        guard !relays.isEmpty else { return lead?.commit != nil && send(message, to: leader) }
+        guard !relays.isEmpty else { return lead?.isReady == true && send(message, to: leader) }
         return send(message, to: relays[Int(way % UInt64(relays.count))])
     }
 
-    private func isGood(_ peer: Peer) -> Bool { peer.heartbeat != nil && !peer.quality.isSlow(now: now) }
+    private func isGood(_ peer: Peer) -> Bool { peer.heartbeat != nil && !peer.quality.isSlow }
 
     /// Credits finish work that is begun, so they have a share of a link that entries keep full. A confirmation always
     /// passes, because only confirmations stop the repeated batches that may fill the link.

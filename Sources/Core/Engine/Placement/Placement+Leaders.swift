@@ -1,106 +1,203 @@
 import SuanpanClearingModel
 import SuanpanRaft
 
-/// Why a node should rather not lead, the worst last. A node still leads if no other one has a smaller handicap.
-enum Handicap: Comparable {
-    case none
-    /// Its link to this node is far worse than the others, or was so lately. A node cannot see that of itself.
-    case slowLink
-    /// Its disk is full, or clients do not reach it.
-    case servesNobody
+/// The one ranking of leaders (docs/internals/failover.md). Every replica finds its own handicaps, and tells its peers.
+/// A leader hands over to the voter with the mildest ones, if they are milder than its own.
+extension Placement {
+    private typealias Span = MonotonicTime.Span
+
+    /// A transfer holds up payments for a moment. So a leader tries again only after this time, and a node returns at
+    /// most one shard in this time to its preferred leader.
+    private static let transferInterval = Span.seconds(1)
+    static let operatorsReason = "an operator has asked for it"
+
+    /// Runs at every heartbeat, and at once when the node stops or its disk is full.
+    func rankLeaders() {
+        for group in replicas.groups.all {
+            let members = group.raft.inspectMembership()
+            guard group.isLeader else {
+                assessFollower(group, members)
+                continue
+            }
+            let wait = assessLeader(group, members)
+            if !group.standing.handicaps.isEmpty { giveWay(group, wait: wait) }
+        }
+    }
+
+    /// Transfers the leadership to the best other voter, even if that one is no better.
+    func resign(_ group: Group) {
+        guard let (successor, _) = successor(in: group, of: Handicaps(.stopping), wait: .zero) else { return }
+        transfer(group, to: successor, because: Self.operatorsReason)
+    }
+
+    func transfer(_ group: Group, to successor: ReplicaID, because reason: String, isUrgent: Bool = false) {
+        let start = replicas.raft(of: group) {
+            $0.transferLeadership(to: successor, isUrgent: isUrgent, now: now, &$1)
+        }
+        guard case .started = start else { return }
+        context.emit(.leadershipTransfer, of: group.shard, ["to": "\(successor.node)", "reason": reason])
+    }
+
+    // MARK: A replica's own handicaps
+
+    /// The handicaps that do not depend on the role.
+    private func handicaps(of group: Group) -> Handicaps {
+        var handicaps = Handicaps()
+        handicaps[.notPreferred] = group.wanted.first != me.node
+        handicaps[.unwanted] = !group.wanted.contains(me.node)
+        handicaps[.slowToClients] = links.clientReach.isSlow(now: now)
+        handicaps[.stalled] = replicas.persists.age(now: now) >= Limits.slowSync
+        handicaps[.unreached] = links.clientReach.isUnreached
+        handicaps[.diskFull] = replicas.isDiskFull
+        handicaps[.unreadable] = group.stuckSince.map { now - $0 >= Limits.slowSync } ?? false
+        handicaps[.stopping] = phase == .stopping
+        return handicaps
+    }
+
+    /// A follower is judged strictly: also by what is over, or has only just begun.
+    private func assessFollower(_ group: Group, _ members: Membership) {
+        var handicaps = handicaps(of: group)
+        let hasSlowLinks = quorumTime(group, members) { $0.quality.lag.lasting } ?? .zero > Lag.harmless
+        if hasSlowLinks, now < group.trialEndsAt { group.trialEndsAt = now + Limits.probation }
+        handicaps[.behind] = !group.catchUp.keepsUp(applied: group.applied, now: now)
+        // The waits for one disk vary twofold, and a shard must not leave it again at once.
+        handicaps[.slow] = hasSlowLinks || replicas.persists.syncTime(now: now) * 2 >= Limits.slowSync
+        handicaps[.lacksRuns] = group.clearing?.lacksRuns ?? false
+        if !handicaps.faults.isEmpty || !group.raft.leaderIsLive { group.probationEndsAt = now + Limits.probation }
+        if links.clientReach.lag.atMost > Lag.harmless { handicaps[.slowToClients] = true }
+        handicaps[.onTrial] = now < group.trialEndsAt
+        handicaps[.probation] = now < group.probationEndsAt || !handicaps.faults.isEmpty
+        let pace = group.raft.mayCampaign ? quorumTime(group, members) { $0.quality.lag.atMost + $0.syncTime } : nil
+        group.slowSince = nil
+        group.standing = Standing(handicaps, pace: pace.map { max($0, replicas.persists.syncTime(now: now)) })
+        group.raft.defers = group.comparison.others.contains { other in
+            other.summary.standing.handicaps.faults < handicaps.faults && other.node != group.raft.leader?.node
+                && links.peer(other.node)?.isAlive == true
+        }
+        if handicaps[.onTrial] { sendTrialLoad(of: group, to: members) }
+        group.appliedBytes = 0
+    }
+
+    /// A leader is judged leniently: only by what holds it up now.
+    ///
+    /// - Returns: for how long slow links or disks hold it up.
+    private func assessLeader(_ group: Group, _ members: Membership) -> Span {
+        // A disk that is slow all the time still works. Voters beyond this leader's reach have nothing to write, so
+        // they may only seem faster, and two leaders would hand the shard back and forth.
+        func stall(of peer: Peer) -> Span {
+            guard let heartbeat = peer.heartbeat else { return .zero }
+            let age = min(heartbeat.syncAge, now - (group.leaderSince ?? now))
+            return age >= Limits.slowSync && age > heartbeat.longestSync * Lag.factor ? age : .zero
+        }
+        var handicaps = handicaps(of: group)
+        let ownStall = handicaps[.stalled] ? replicas.persists.age(now: now) : .zero
+        let wait = quorumTime(group, members) { $0.quality.lag.atLeast + stall(of: $0) } ?? .zero
+        let mayBeSlow = quorumTime(group, members) { $0.quality.lag.atMost + stall(of: $0) } ?? .zero > Lag.harmless
+        group.slowSince = mayBeSlow ? group.slowSince ?? now : nil
+        handicaps[.slow] = wait > Lag.harmless
+        if handicaps[.slow], quorumTime(group, members, by: stall) ?? .zero > .zero { handicaps[.stalled] = true }
+        handicaps[.behind] =
+            !group.isReady && group.applied < group.commit && !group.catchUp.keepsUp(applied: group.applied, now: now)
+        handicaps[.lacksRuns] = group.isReady && group.clearing?.missingRunRecords ?? 0 > 0
+        handicaps[.wrongClock] = group.raft.hasWrongClock
+        group.standing = Standing(handicaps)
+        group.raft.defers = !handicaps.faults.isEmpty
+        group.appliedBytes = 0
+        return max(ownStall, handicaps[.slow] ? wait : .zero)
+    }
+
+    /// The least time that is enough for the other voters of some quorum; `nil` if too few of them can vote now.
+    private func quorumTime(_ group: Group, _ members: Membership, by time: (Peer) -> Span) -> Span? {
+        Quorum.fastest(in: members) { voter in
+            guard voter != me else { return .zero }
+            let mayVote = group.comparison.others.contains { $0.node == voter.node && $0.summary.mayVote }
+            return mayVote ? links.peer(voter.node).map(time) : nil
+        }
+    }
+
+    /// A link may look good only because it no longer carries a leader's entries. So a replica that has given way for
+    /// its links sends as many bytes as the leader does, until its links have carried them for the whole probation.
+    private func sendTrialLoad(of group: Group, to members: Membership) {
+        for voter in members.voters {
+            // A link that has failed needs no more proof, and the shard may need it for its quorum.
+            guard let peer = links.peer(voter.node),
+                min(peer.quality.lag.lasting, peer.quality.lag.current) <= Lag.harmless
+            else { continue }
+            // Half as much again is headroom. Without it, a link would pass that is just as full as the leader's.
+            let bytes = min(group.appliedBytes * 3 / 2, peer.room, Limits.maximumEntryBytes)
+            guard bytes > 0 else { continue }
+            links.sendFrame(.trialLoad, to: voter.node) { $0.zeros(bytes) }
+        }
+    }
+
+    // MARK: Handing over
+
+    private func giveWay(_ group: Group, wait: Span) {
+        let own = group.standing.handicaps
+        if group.raft.isTransferring { return group.lastTransfer.at = now }
+        guard now - group.lastTransfer.at >= Self.transferInterval || own > group.lastTransfer.handicaps,
+            let (successor, theirs) = successor(in: group, of: own, wait: wait),
+            let reason = own.subtracting(theirs).gravest
+        else { return }
+        // A leader without a fault can wait after a transfer that has failed.
+        let hasFailedLately =
+            group.lastTransfer.at > group.leaderSince ?? now && now - group.lastTransfer.at < Limits.probation
+        if hasFailedLately, Handicaps(reason).faults.isEmpty { return }
+        if reason == .notPreferred {
+            // After an election or an operator's transfer, the new leader stays for a while.
+            guard now - (group.leaderSince ?? now) >= Limits.probation, now - returnedShardAt >= Self.transferInterval
+            else { return }
+            returnedShardAt = now
+        }
+        group.lastTransfer = (now, own)
+        if own[.slow] && !own[.stalled] { group.trialEndsAt = now + Limits.probation }
+        // The last entries of such a leader may never reach its successor.
+        transfer(group, to: successor, because: reason.reason, isUrgent: wait > .zero || own[.unreadable])
+    }
+
+    /// The best voter among those that are better than a leader with these handicaps, and its own handicaps.
+    private func successor(in group: Group, of leader: Handicaps, wait: Span) -> (ReplicaID, Handicaps)? {
+        let followers = group.raft.followerStatus
+        let better = followers.enumerated().compactMap { position, follower -> Successor? in
+            guard follower.maySucceed, let peer = links.peer(follower.replica.node), peer.isAlive,
+                var standing = group.comparison.others.first(where: { $0.node == peer.node })?.summary.standing
+            else { return nil }
+            // What only the leader knows. A shard that clients use does not return to a node that none has found yet.
+            standing.handicaps[.wrongClock] = !follower.hasFitClock
+            standing.handicaps[.notPreferred] = group.wanted.first != peer.node
+            standing.handicaps[.unwanted] = !group.wanted.contains(peer.node)
+            if peer.quality.isSlow || peer.heartbeat?.isUntried == true && links.clientReach.isInUse {
+                standing.handicaps[.probation] = true
+            }
+            // Behind a slow link, the follower may not have noticed yet what has slowed this leader down.
+            let isCurrent = peer.heartbeat?.echo ?? .zero >= group.slowSince ?? .zero
+            guard let handicaps = standing.betters(leader, wait: isCurrent ? wait : .zero) else { return nil }
+            return Successor(
+                replica: follower.replica, handicaps: handicaps,
+                hasClients: peer.heartbeat?.redirected.isEmpty == false,
+                lacksEntries: follower.match < group.commit,
+                turn: (position + Int(group.shard.rawValue)) % followers.count)
+        }
+        return better.min { $0.rank(isUrgent: wait > .zero) < $1.rank(isUrgent: wait > .zero) }.map {
+            ($0.replica, $0.handicaps)
+        }
+    }
 }
 
-/// Moves leaderships to the nodes that should have them.
-extension Placement {
-    /// A replica with more entries than this to apply is *behind*.
-    private static let behind = Limits.maximumUncommittedEntries / 2
+private struct Successor {
+    var replica: ReplicaID
+    var handicaps: Handicaps
+    /// Clients certainly reach a node that keeps sending them to the leader.
+    var hasClients: Bool
+    var lacksEntries: Bool
+    /// It differs from shard to shard, so that the shards of one node spread over the others.
+    var turn: Int
 
-    /// The handicap of a node, as far as this node knows.
-    func handicap(of node: NodeID) -> Handicap {
-        if node == me.node { return replicas.isDiskFull || links.clientReach.isUnreached ? .servesNobody : .none }
-        guard let peer = links.peer(node) else { return .servesNobody }
-        if let heartbeat = peer.heartbeat, heartbeat.isDiskFull || heartbeat.isUnreached { return .servesNobody }
-        return peer.quality.isOnProbation(now: now) ? .slowLink : .none
-    }
-
-    /// Runs once a second.
-    func watch() {
-        if handicap(of: me.node) == .servesNobody { transferAllLeaderships() }
-        for shard in replicas.groups.clearing where shard.isReady && shard.missingRunRecords > 0 {
-            transferLeadership(of: shard.group, among: replicas.peersWithAllRuns(of: shard.group))
-        }
-        returnPreferredLeaders()
-    }
-
-    /// Transfers the leadership of every group that this node leads to a replica that is up to date and may lead. If
-    /// there is no such replica, this node continues to lead.
-    func transferAllLeaderships() {
-        for group in replicas.groups.all where group.isLeader {
-            transferLeadership(of: group, among: group.memberNodes)
-        }
-    }
-
-    /// A replica that has much to apply campaigns late. If it wins all the same, it hands over as soon as a readier one
-    /// has its log. Runs at every heartbeat.
-    func preferReadyLeaders() {
-        for group in replicas.groups.all {
-            let readier = group.comparison.others.filter { $0.summary.applied.index - group.applied > Self.behind }
-            group.raft.isBehind = !readier.isEmpty
-            guard group.isLeader, !group.isReady, !readier.isEmpty else { continue }
-            transferLeadership(of: group, among: readier.map(\.node))
-        }
-    }
-
-    /// Whether the replica of another node would be ready at once, as its last heartbeat shows.
-    private func hasCaughtUp(_ node: NodeID, in group: Group) -> Bool {
-        group.comparison.others.contains {
-            $0.node == node && $0.summary.committed.index - $0.summary.applied.index <= Self.behind
-        }
-    }
-
-    /// - Returns: whether one of these nodes is fit to lead.
-    @discardableResult
-    func transferLeadership(of group: Group, among nodes: [NodeID]) -> Bool {
-        // Clients certainly reach a node that keeps sending them here.
-        func rank(_ follower: FollowerStatus) -> (Int, Int, Int, Int, LogIndex) {
-            let peer = links.peer(follower.replica.node)
-            return (
-                peer?.heartbeat?.redirected.isEmpty == false ? 1 : 0, peer?.hasAllRuns(of: group.shard) == true ? 1 : 0,
-                handicap(of: follower.replica.node) == .none ? 1 : 0,
-                hasCaughtUp(follower.replica.node, in: group) ? 1 : 0, follower.match
-            )
-        }
-        let fit = group.raft.followerStatus.filter {
-            nodes.contains($0.replica.node) && $0.isVoter && $0.state == .replicate
-                && handicap(of: $0.replica.node) < .servesNobody && $0.isResponsive
-        }
-        guard let target = fit.max(by: { rank($0) < rank($1) })?.replica else { return false }
-        replicas.raft(of: group) { $0.transferLeadership(to: target, now: now, &$1) }
-        return true
-    }
-
-    /// Returns shards to their preferred leaders, at most one shard a second. The preferred leader must have been up to
-    /// date for a while (`Limits.preferredLeaderStable`). After each try, the shard waits twice as long before the next
-    /// one, but never longer than a minute.
-    private func returnPreferredLeaders() {
-        for group in replicas.groups.all where group.isLeader && group.wanted.first != me.node {
-            guard now - group.lastPreferredTry >= group.preferredBackOff,
-                let target = group.raft.wantsPreferredTransfer, let peer = links.peer(target.node),
-                handicap(of: peer.node) == .none, peer.hasAllRuns(of: group.shard), hasCaughtUp(peer.node, in: group)
-            else { continue }
-            // A shard that clients use does not go to a node that none of them has found yet.
-            if peer.heartbeat?.isUntried == true, links.clientReach.isInUse { continue }
-            group.noteTransferTry(now: now)
-            context.emit(.returnsToPreferredLeader, of: group.shard, ["to": "\(target.node)"])
-            replicas.raft(of: group) { $0.transferLeadership(to: target, now: now, &$1) }
-            return
-        }
-    }
-
-    /// The node stops, so any other voter is a better leader.
-    func resign() {
-        for group in replicas.groups.all where group.isLeader {
-            replicas.raft(of: group) { $0.transferLeadership(to: nil, now: now, &$1) }
-        }
+    /// The best successor has the lowest rank.
+    ///
+    /// - Parameter isUrgent: whether the leader may be unable to send the entries that a successor lacks.
+    func rank(isUrgent: Bool) -> (Handicaps, Int, Int, Handicaps, Int, Int) {
+        let lacks = lacksEntries ? 1 : 0
+        return (handicaps.faults, isUrgent ? lacks : 0, hasClients ? 0 : 1, handicaps, lacks, turn)
     }
 }

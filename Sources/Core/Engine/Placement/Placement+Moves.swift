@@ -18,7 +18,6 @@ extension Placement {
         saveMap()
         followMapWithReplicas()
         sendReports()
-        replaceSlowLeaders()
         // A leader with an old map would move replicas back.
         let number = context.map.number
         guard phase == .running, links.peers.allSatisfy({ $0.report?.mapNumber ?? 0 <= number }) else { return }
@@ -57,7 +56,6 @@ extension Placement {
         let isReplaced = context.map.isReplaced
         let absent = wanted.filter { members.replica(on: $0) == nil }.compactMap(connected).filter { !isReplaced($0) }
         if propose(absent.map { .addLearner($0) }) { return }
-        if !wanted.contains(me.node), handOver(group) { return }
         if members.voters.count > wanted.count {
             // A voter that is away goes first, and this leader last.
             func rank(_ voter: ReplicaID) -> Int { voter == me ? 2 : connected(voter.node) == nil ? 0 : 1 }
@@ -80,16 +78,6 @@ extension Placement {
         let keepsMachines = after.count <= before.count && nodes.machineCount == sites(before).machineCount
         guard group.wanted.count > 1, !keepsMachines else { return false }
         return nodes.contains { nodes.count(where: $0.sharesMachine) > max(1, after.count / 2) }
-    }
-
-    /// A transfer holds up payments for a moment. So after each try, the leader waits longer.
-    private func handOver(_ group: Group) -> Bool {
-        let complete = replicas.peersWithAllRuns(of: group).filter(group.wanted.contains)
-        guard now - group.lastPreferredTry >= group.preferredBackOff,
-            transferLeadership(of: group, among: complete)
-        else { return false }
-        group.noteTransferTry(now: now)
-        return true
     }
 
     /// Whether a learner may vote. It has applied the newest membership, so it cannot have been removed since its

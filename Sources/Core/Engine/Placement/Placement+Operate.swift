@@ -34,7 +34,7 @@ extension Placement {
         if let node, target == nil {
             return OperateReply(.unknownNode, message: "node \(node) is no voter of shard \(group.shard)")
         }
-        replicas.raft(of: group) { $0.transferLeadership(to: target, now: now, &$1) }
+        if let target { transfer(group, to: target, because: Self.operatorsReason) } else { resign(group) }
         return OperateReply(.started)
     }
 }

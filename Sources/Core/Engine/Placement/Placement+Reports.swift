@@ -36,7 +36,6 @@ extension Placement {
 
     func receive(_ report: NodeReport, from replica: ReplicaID) {
         guard report.replica == replica, let peer = links.peer(replica.node) else { return }
-        requestTrialLoad(of: peer, upTo: report)
         peer.report = report
         peer.mapNumber = max(peer.mapNumber, report.mapNumber)
         links.tellMap(to: peer)

@@ -25,8 +25,8 @@ final class Placement: NodePart {
     var movesDue = MonotonicTime(0)
     var proposal: MapProposal?
     var leadersBalancedAt = MonotonicTime(0)
-    /// For each group, this node's last challenge of a leader with a slow link.
-    var challenged: [ShardID: (leader: NodeID, term: Term, at: MonotonicTime)] = [:]
+    /// When this node has last returned a shard to its preferred leader.
+    var returnedShardAt = MonotonicTime(0)
     /// The wanted replicas that stay asleep, because their logs start at an entry that their shard has lost.
     var barred: Set<ShardID> = []
     /// The replicas that this process has rebuilt, because a quorum had another state.

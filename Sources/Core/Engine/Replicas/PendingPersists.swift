@@ -6,6 +6,8 @@ import SuanpanRaft
 /// Writes that the Raft replicas have requested and that are not durable yet, oldest first.
 struct PendingPersists {
     private(set) var longest = LongestSync()
+    /// Of `age`. `Replicas.measurePaces` adds the samples.
+    var lag = Lag()
     /// `at` is when the write was handed to the log.
     private var waiting = Deque<(log: LogSequence, group: Group, raft: PersistSequence, at: MonotonicTime)>()
 
@@ -17,6 +19,11 @@ struct PendingPersists {
     func age(now: MonotonicTime) -> MonotonicTime.Span {
         waiting.first.map { now - $0.at } ?? MonotonicTime.Span(nanoseconds: 0)
     }
+
+    /// The wait that a write must expect.
+    func syncTime(now: MonotonicTime) -> MonotonicTime.Span { max(age(now: now), longest.wait) }
+
+    var isEmpty: Bool { waiting.isEmpty }
 
     /// The log is durable up to `logSequence`. Notes in each group which of its writes are durable.
     mutating func release(through logSequence: LogSequence, now: MonotonicTime) {
@@ -32,7 +39,7 @@ struct PendingPersists {
 /// with nothing to write may still be slow.
 package struct LongestSync {
     /// For this long after a slow sync, quicker ones change nothing.
-    private static let memory = MonotonicTime.Span.seconds(3)
+    private static let memory = MonotonicTime.Span.seconds(1)
 
     package private(set) var wait = MonotonicTime.Span.zero
     private var seenAt = MonotonicTime(0)

@@ -95,17 +95,13 @@ extension Replicas {
 
     /// Reads again after a second if the disk could not return the entries. Some errors pass, for example a lack of
     /// file descriptors.
-    ///
-    /// - Returns: how long this replica has been unable to apply. Raft then leaves the leadership to others. If the
-    ///   replica led, it could never become ready.
-    func retryRead(of group: Group) -> MonotonicTime.Span {
-        guard group.stuckSince != nil || group.readFailedAt != nil else { return MonotonicTime.Span(nanoseconds: 0) }
+    func retryRead(of group: Group) {
+        guard group.stuckSince != nil || group.readFailedAt != nil else { return }
         // The entries of a failed read may be applied by now, from another read or from a snapshot.
         if group.applied >= group.commit {
             group.stuckSince = nil
             group.readFailedAt = nil
         }
         if let failed = group.readFailedAt, now - failed >= .seconds(1) { group.retryApply() }
-        return group.stuckSince.map { now - $0 } ?? MonotonicTime.Span(nanoseconds: 0)
     }
 }

@@ -31,16 +31,18 @@ extension Replicas {
         case .committed(let index): group.commit = max(group.commit, index)
         case .becameLeader(let term):
             group.leaderSince = now
+            group.trialEndsAt = now
             for peer in links.peers { group.raft.setRoom(peer.room, for: peer.node) }
             links.leaders.learn(me.node, leads: group.shard, in: term)
-            context.emit(.leader, of: group.shard, ["term": "\(term)"])
+            context.emit(.leader, of: group.shard, ["term": "\(term)", "reason": group.raft.cause.rawValue])
             raise(.nodeHeartbeatDue)
         case .becameFollower(let term, let leader):
             if group.leaderSince != nil {
                 group.leaderSince = nil
                 group.readyTerm = nil
                 raise(.lostLeadership(group))
-                context.emit(.leadershipLost, of: group.shard, ["term": "\(term)"])
+                context.emit(
+                    .leadershipLost, of: group.shard, ["term": "\(term)", "reason": group.raft.cause.rawValue])
             }
             guard let leader else { return }
             links.leaders.learn(leader.node, leads: group.shard, in: term)
@@ -108,17 +110,16 @@ extension Replicas {
         }
     }
 
-    /// - Parameter hasReadSockets: if false, no replica suspects its leader or its followers.
-    func tick(hasReadSockets: Bool) {
-        for peer in links.peers where hasReadSockets && peer.fallsSilent(now: now) { suspect(peer) }
+    func tick() {
+        for peer in links.peers where peer.fallsSilent(context.stall, now: now) { suspect(peer) }
         for peer in links.peers where peer.isConnected { shareRoom(of: peer) }
         let syncAge = persists.age(now: now)
         for group in groups.all {
-            let unreadableFor = retryRead(of: group)
+            retryRead(of: group)
             raft(of: group) {
-                if !hasReadSockets { $0.holdFailureDetection(now) }
+                $0.syncAge = syncAge
+                $0.suspectAfter = context.stall.suspectAfter
                 $0.tick(now: now, wall: wall, &$1)
-                $0.logSyncAge(syncAge, unreadableFor: unreadableFor, now: now, &$1)
             }
             if group.postponed.isDue(now) { refusePostponed(group) }
         }
@@ -142,13 +143,23 @@ extension Replicas {
         }
     }
 
-    /// Tells each replica how slow its peers are. Runs at every heartbeat.
+    /// Only a write shows how slow a disk is. So an idle node writes once a second if its disk was slow, or if a shard
+    /// is about to return to it.
+    func probeDisk() {
+        let isInDoubt =
+            persists.longest.wait > Lag.harmless
+            || groups.all.contains { $0.standing.handicaps == Handicaps(.probation) }
+        guard persists.isEmpty, isInDoubt, !isDiskFull, let group = groups.all.first(where: { $0.raft.halted == nil })
+        else { return }
+        raft(of: group) { $0.rewriteHardState(&$1) }
+    }
+
+    /// Measures this node's disk, and tells each replica how slow its peers are. Runs at every heartbeat.
     func measurePaces() {
+        if context.maySuspect { persists.lag.add(persists.age(now: now), now: now) }
         let paces = links.peers.compactMap { peer in
             peer.heartbeat.map {
-                PeerPace(
-                    node: peer.node, roundTrip: peer.delay, syncAge: $0.syncAge, longestSync: $0.longestSync,
-                    links: $0.links)
+                PeerPace(node: peer.node, roundTrip: peer.delay, syncAge: $0.syncAge, longestSync: $0.longestSync)
             }
         }
         for group in groups.all {

@@ -86,6 +86,9 @@ extension Replicas {
 extension ClearingShard {
     func runs(_ kind: SortedRunKind) -> SortedRunSet { kind == .ids ? idRuns : refundRuns }
 
+    /// Whether others should neither fetch sorted runs from this replica, nor make it their leader.
+    var lacksRuns: Bool { missingRunRecords > 0 || areMemtablesBehind || group.lacksState }
+
     var missingRunRecords: UInt64 {
         max(idRuns.missing(below: ledger.border), refundRuns.missing(below: ledger.border))
     }

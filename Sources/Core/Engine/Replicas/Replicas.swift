@@ -110,6 +110,7 @@ final class Replicas: NodePart {
         log.checkFiles(&context.effects.disk)
         checkpointLaggards()
         leaderWatch.watch(groups.all)
+        probeDisk()
     }
 
     func checkFreeSpace() { log.checkFreeSpace(&context.effects.disk) }

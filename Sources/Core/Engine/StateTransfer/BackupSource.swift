@@ -83,7 +83,7 @@ final class BackupSource: NodePart {
         else { return then(reply) }
         reply.applied = group.appliedEnd
         reply.lacksRuns = group.clearing?.missingRunRecords ?? 0 > 0
-        reply.isCurrent = group.raft.leaderIsLive && group.catchUp.isLevel(applied: group.applied, now: now)
+        reply.isCurrent = group.raft.leaderIsLive && group.catchUp.keepsUp(applied: group.applied, now: now)
         switch request.part {
         case .base: respond(replicas.base(of: group)?.slab ?? .empty)
         case .entries(let index): replicas.readEntries(after: index, into: reply, then: then)

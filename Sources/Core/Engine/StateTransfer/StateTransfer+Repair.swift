@@ -86,7 +86,7 @@ extension StateTransfer {
         let reply = RepairReply(
             shard: shard, from: range.from, next: next.flatMap { $0 <= range.through ? $0 : nil },
             startTerm: given.isEmpty && range.from == start.index ? start.term : nil, entries: given)
-        // A trial load asks for several replies for each shard, and all may be read before the link is measured again.
+        // The replies of many shards may be read before the link is measured again.
         guard let peer = links.peer(node), peer.room >= -peer.outflow.limit else { return }
         links.sendFrame(.repairReply, to: node) { reply.encode(into: &$0) }
     }

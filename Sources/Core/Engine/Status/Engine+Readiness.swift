@@ -19,7 +19,8 @@ extension Engine {
                 return "\(name): it is fetching sorted runs; do: wait"
             }
             if isBackfilling(group) { return "\(name): it is fetching old entries; do: wait" }
-            if isInSync(group.shard) { return nil }
+            // A replica that is without a leader for longer than an election is not voting.
+            if group.catchUp.keepsUp(applied: group.applied, now: now) { return nil }
             return "\(name): \(group.raft.leaderIsLive ? "it is catching up" : "it has no leader yet"); do: wait"
         }
         return reasons
@@ -28,9 +29,10 @@ extension Engine {
             }
     }
 
-    /// Whether this node's replica applies within a second what the leader commits.
+    /// Whether this node's replica hears its leader, and keeps up with it; see `CatchUp`.
     package func isInSync(_ shard: ShardID) -> Bool {
-        replicas.groups[shard].map { $0.catchUp.isLevel(applied: $0.applied, now: now) } ?? false
+        replicas.groups[shard].map { $0.raft.leaderIsLive && $0.catchUp.keepsUp(applied: $0.applied, now: now) }
+            ?? false
     }
 
     /// Whether the replica lacks old entries, and a peer lacks fewer.

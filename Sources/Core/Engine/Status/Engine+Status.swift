@@ -126,7 +126,18 @@ extension Engine {
     }
 
     /// The nodes whose links to this node lag far more than its other links.
-    package var slowPeers: [NodeID] { links.peers.filter { $0.quality.isSlow(now: now) }.map(\.node) }
+    package var slowPeers: [NodeID] { links.peers.filter(\.quality.isSlow).map(\.node) }
+
+    /// Why this node leaves its clients to others; `nil` = it serves them.
+    package var clientTrouble: NodeStatus.ClientTrouble? {
+        links.clientReach.isUnreached ? .cutOff : links.clientReach.isSlow(now: now) ? .slow : nil
+    }
+
+    /// How long the writes of the log wait, if the disk has been slow for a second or more; otherwise `nil`.
+    package var slowSync: MonotonicTime.Span? {
+        let wait = replicas.persists.syncTime(now: now)
+        return min(wait, replicas.persists.lag.lasting) > Lag.harmless ? wait : nil
+    }
 
     /// Replies with the description of the cluster. All requests in the same loop iteration get the same bytes, because
     /// it takes long to write them.

@@ -68,6 +68,7 @@ final class ClusterSampler: Sendable {
     private static func word(_ node: ClusterStatus.Node, _ status: ClusterStatus, _ poweredOff: Set<NodeID>) -> String {
         switch node.state {
         case .running: status.areBack([node.id]) ? "up" : "catching up"
+        case .slow: "up"
         case .starting: "catching up"
         case .paused: poweredOff.contains(node.id) ? "down" : "paused"
         case .unresponsive: "paused"

@@ -52,16 +52,6 @@ extension ActiveFault {
             self.init(
                 kind: .partition, nodes: links.nodes, text: "partition \(links.text)",
                 parts: links.nodes.map { Part(node: $0, faults: faults) })
-        case .reset(.clients(let target)):
-            let links = try FaultyLinks(.clients(target), in: status)
-            var faults = NodeFaults()
-            faults.links = [NodeFaults.Link(peer: NodeFaults.clients)]
-            faults.links[0].incoming.breaks = true
-            self.init(
-                kind: .reset, nodes: links.nodes, text: "connection resets \(links.text)",
-                parts: links.nodes.map { Part(node: $0, faults: faults) })
-        case .slow(.clients, _):
-            throw .usage("slow links exist only between nodes: partition the clients instead")
         case .partition(let meant), .reset(let meant):
             let links = try FaultyLinks(meant, in: status)
             var way = NodeFaults.Way()

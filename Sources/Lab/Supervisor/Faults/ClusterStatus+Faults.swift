@@ -76,7 +76,7 @@ extension ActiveFault {
         return parts.contains { part in
             guard part.node == node else { return false }
             let syncDelay = MonotonicTime.Span.milliseconds(UInt64(part.faults.disk.syncDelayMilliseconds))
-            return part.faults.disk.isFull || syncDelay > Limits.leaderSyncWarning
+            return part.faults.disk.isFull || syncDelay > Limits.slowSync
                 || part.faults.clockMilliseconds.magnitude * 1_000 > Limits.clockTolerance
         }
     }

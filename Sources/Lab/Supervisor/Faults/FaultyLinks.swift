@@ -12,6 +12,7 @@ struct FaultyLinks {
     /// `between node 3 and all others`
     let text: String
     let nodes: [NodeID]
+    /// Empty for the links to clients.
     private let directions: [Direction]
 
     init(_ links: Fault.Links, in status: ClusterStatus) throws(Failure) {
@@ -64,6 +65,10 @@ struct FaultyLinks {
     ///   of the two starts again. A delay must not be double, or everything would wait twice.
     func parts(_ way: NodeFaults.Way, isDouble: Bool) -> [ActiveFault.Part] {
         var faults: [NodeID: NodeFaults] = [:]
+        // A node applies the incoming way of its clients to both directions.
+        for node in nodes where directions.isEmpty {
+            faults[node, default: NodeFaults()].add(NodeFaults.Link(peer: NodeFaults.clients, incoming: way))
+        }
         for one in directions {
             faults[one.from, default: NodeFaults()].add(NodeFaults.Link(peer: one.to.rawValue, outgoing: way))
             if isDouble {

@@ -25,7 +25,9 @@ extension NodeFaults {
     static let clients: UInt32 = 0
 
     /// Whether clients cannot use the node.
-    package var shutsOutClients: Bool { areClientsPartitioned || links.contains { $0.peer == Self.clients } }
+    package var shutsOutClients: Bool {
+        areClientsPartitioned || links.contains { $0.peer == Self.clients && $0.incoming.breaks }
+    }
 }
 
 extension NodeFaults.Way {

@@ -46,7 +46,7 @@ extension ClusterStatus {
     /// The shards in which a node should vote, and does not.
     private func lost(_ node: Node) -> [ShardID] {
         let absent = groups.filter { $0.absent?.contains(node.id) == true }.map(\.id)
-        if node.state == .running { return absent + node.notVoting.map(\.shard) }
+        if node.state == .running || node.state == .slow { return absent + node.notVoting.map(\.shard) }
         return absent + groups.filter { $0.replicas.contains(node.id) }.map(\.id)
     }
 
@@ -70,15 +70,19 @@ extension ClusterStatus {
             level: health.level, reasons: health.reasons + ["fault injection, \(what): suanpan fault heal"])
     }
 
-    /// Whether the cluster is healthy, apart from banks, gateways, slow links, and blockers that do not stop its
-    /// shards. A wait for the nodes must not wait for those too: a full table or a ledger time that is ahead may last
-    /// for hours.
+    /// Whether the cluster is healthy, apart from banks, gateways, clients, slow links and disks, and blockers
+    /// that do not stop its shards. A wait for the nodes must not wait for those too: a full table or a ledger time
+    /// that is ahead may last for hours.
     package var isOperational: Bool {
         var status = self
         status.banks = nil
         status.gateways = nil
         status.isCardLinkReady = nil
         status.badLinks = badLinks?.filter { $0.state != .slow }
+        for (index, node) in nodes.enumerated() {
+            status.nodes[index].clientTrouble = nil
+            if !node.hasStalledDisk { status.nodes[index].slowSyncMs = nil }
+        }
         status.blockers = blockers?.filter(\.reason.kind.stopsShard)
         return status.health.level == .healthy
     }
@@ -124,9 +128,11 @@ extension ClusterStatus {
                 $0.state == state && $0.disk == nil && $0.why == nil && !lost($0).isEmpty
             }
         }
-        reasons += silenceReasons + diskReasons + linkReasons(among: accepted.map(\.id)) + dayReasons + notVotingReasons
+        reasons += silenceReasons + diskReasons + linkReasons(among: accepted.map(\.id)) + slownessReasons
+        reasons += dayReasons + notVotingReasons
         reasons += line("catching up") {
-            $0.state == .running && $0.notVoting.isEmpty && !isInSync($0) && fetchingRuns($0).isEmpty
+            $0.state == .running && $0.notVoting.isEmpty && $0.slowSyncMs == nil && !isInSync($0)
+                && fetchingRuns($0).isEmpty
         }
         for node in accepted where !fetchingRuns(node).isEmpty {
             let shards = ShardList(fetchingRuns(node))
@@ -215,6 +221,24 @@ extension ClusterStatus {
     private var silenceReasons: [String] {
         accepted.filter { $0.disk == nil }.compactMap { node in
             node.why.map { node.state == .starting ? $0 : "node \(node.id) is \(node.state): \($0)" }
+        }
+    }
+
+    /// One line for each node that its peers hear and others do not, and one for each slow disk.
+    private var slownessReasons: [String] {
+        accepted.flatMap { node -> [String] in
+            var reasons: [String] = []
+            if node.state == .slow {
+                reasons.append("node \(node.id) is slow to reach from here, but its peers hear it: check the network")
+            }
+            if let trouble = node.clientTrouble {
+                let what = trouble == .cutOff ? "clients cannot reach" : "clients have lately got late replies from"
+                reasons.append("\(what) node \(node.id): check their network")
+            }
+            if let wait = node.slowSyncMs {
+                reasons.append("the disk of node \(node.id) is slow, and a write waits \(Int(wait)) ms: check the disk")
+            }
+            return reasons
         }
     }
 

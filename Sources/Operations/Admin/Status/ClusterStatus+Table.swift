@@ -74,10 +74,12 @@ extension ClusterStatus {
         let underReplicated = underReplicated.subtracting(waiting)
         let lacking = Set(nodes.flatMap { $0.lacksRuns ?? [] })
         let behind = Set(nodes.flatMap(shards(behindOn:))).subtracting(lacking).subtracting(underReplicated)
+        let slow = behind.subtracting(nodes.filter { $0.slowSyncMs == nil }.flatMap(shards(behindOn:)))
         let inSync = Set(groups.map(\.id)).subtracting([waiting, underReplicated, blocked, lacking, behind].joined())
         let states = [
             ("no leader", waiting), ("blocked", blocked), ("under-replicated", underReplicated),
-            ("runs missing", lacking), ("catching up", behind), ("in sync", inSync),
+            ("runs missing", lacking), ("catching up", behind.subtracting(slow)), ("on a slow disk", slow),
+            ("in sync", inSync),
         ]
         return states.filter { !$0.1.isEmpty }.map { [$0.0, ShardList(Array($0.1)).named] }
     }

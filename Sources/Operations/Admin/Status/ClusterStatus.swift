@@ -9,6 +9,8 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
         case running
         /// The node reads its disk or waits with an empty one, or a command restarts it.
         case starting
+        /// The node has not responded in time from here, but its peers hear it.
+        case slow
         /// The node does not respond, although its process may be alive.
         case unresponsive
         case paused
@@ -49,6 +51,12 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
         package var lacksRuns: [ShardID]?
         /// The shards in which its replica has not applied what the leader has committed. `nil` = none.
         package var catchingUp: [ShardID]?
+        /// Why it leaves its clients to others. `nil` = it serves them, or does not respond.
+        package var clientTrouble: NodeStatus.ClientTrouble?
+        /// How long the writes of its log wait, if its disk is slow; otherwise `nil`.
+        package var slowSyncMs: Double?
+        /// Whether its disk is so slow that a leader would give way.
+        var hasStalledDisk: Bool { slowSyncMs ?? 0 >= Limits.slowSync.milliseconds }
         /// Why the node has sent no status, if its state does not say it.
         package var why: String?
         /// `nil` for a node that does not respond.
@@ -62,7 +70,7 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
 
     package struct Group: Codable, Hashable, Sendable {
         package var id: ShardID
-        /// `nil` if no node that responds leads the group.
+        /// `nil` if no node that responds leads the group, and no quorum follows another one.
         @OrNull package var leader: NodeID?
         package var term: UInt64
         package var commit: UInt64
@@ -190,11 +198,14 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
         _ topology: ClusterTopology, processes: [NodeID: NodeProcess]?, replies: Nodes.Replies<NodeStatus>
     ) -> ClusterStatus {
         let reports = replies.reports
-        let groups = topology.placements.map { group($0, reports: reports) }
+        let groups = topology.placements.map { group($0, replies: replies) }
         var nodes = topology.nodes.map { node -> Node in
             let process = processes?[node.id].flatMap { $0.pid != nil ? $0 : nil }
             let report = try? replies[node.id]?.get()
             let error: NodeError? = if case .failure(let error) = replies[node.id] { error } else { nil }
+            let isRefused = if case .refused = error { true } else { false }
+            let isHeard =
+                error?.isTransient == true && !isRefused && reports.contains { $0.peers.contains(node.id.rawValue) }
             let nodeState: NodeState =
                 if process?.isPaused == true {
                     .paused
@@ -203,7 +214,9 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
                 } else if processes?[node.id]?.isRestarting == true || report != nil || error?.state == .starting {
                     .starting
                 } else if let process {
-                    Clocks.monotonic() - process.started < timeout ? .starting : .unresponsive
+                    Clocks.monotonic() - process.started < timeout ? .starting : isHeard ? .slow : .unresponsive
+                } else if processes == nil, isHeard {
+                    .slow
                 } else {
                     processes == nil ? error?.state ?? .stopped : .stopped
                 }
@@ -230,7 +243,8 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
                 },
                 accepted: report?.accepted, lag: nil, freeBytes: report?.freeBytes, disk: nil, faults: report?.faults,
                 speed: report?.speed, lacksRuns: lacking.isEmpty ? nil : lacking,
-                catchingUp: catchingUp.isEmpty ? nil : catchingUp,
+                catchingUp: catchingUp.isEmpty ? nil : catchingUp, clientTrouble: report?.clientTrouble,
+                slowSyncMs: report?.slowSyncMs,
                 why: error?.state == nodeState && nodeState != .stopped && error != .timeout ? error?.description : nil)
         }
         let lags = lags(groups, reports: reports)
@@ -276,7 +290,8 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
         return found
     }
 
-    private static func group(_ placement: ShardPlacement, reports: [NodeStatus]) -> Group {
+    private static func group(_ placement: ShardPlacement, replies: Nodes.Replies<NodeStatus>) -> Group {
+        let reports = replies.reports
         var views: [(node: NodeID, shard: NodeStatus.Shard)] = []
         for report in reports {
             for shard in report.shards where ShardID(shard.id) == placement.shard {
@@ -286,6 +301,8 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
         // A leader that was paused still believes that it leads. So only a leader in the highest term counts.
         let leader = views.filter { $0.shard.isLeader }.max { $0.shard.term < $1.shard.term }
         let term = views.map(\.shard.term).max() ?? 0
+        let followed =
+            leader?.shard.term == term ? nil : followedLeader(views.filter { $0.shard.term == term }, replies)
         // Uses the members that the most advanced voter reports: the map may already want different nodes.
         let best = views.map(\.shard).filter { $0.role != "learner" }.max { $0.commit < $1.commit }?.replicas ?? []
         let isAsWanted = best.isEmpty || Set(best.map { NodeID($0.node) }) == Set(placement.nodes)
@@ -294,13 +311,30 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
         let wanted = placement.nodes
         let replicas = (voters.count >= wanted.count ? voters : members)?.map { NodeID($0.node) } ?? wanted
         return Group(
-            id: placement.shard, leader: leader.flatMap { $0.shard.term == term ? $0.node : nil }, term: term,
+            id: placement.shard, leader: leader?.shard.term == term ? leader?.node : followed?.node, term: term,
             commit: leader?.shard.commit ?? views.map(\.shard.commit).max() ?? 0,
             applied: leader?.shard.applied ?? views.map(\.shard.applied).max() ?? 0,
             replicas: replicas, absent: replicas.count < wanted.count ? wanted.filter { !replicas.contains($0) } : nil,
             directoryVersion: leader?.shard.directoryVersion ?? views.map(\.shard.directoryVersion).max() ?? 0,
-            openDays: leader?.shard.openDays, failoverMs: leader?.shard.failoverMs, isStalled: leader?.shard.isStalled,
+            openDays: (followed ?? leader)?.shard.openDays, failoverMs: leader?.shard.failoverMs,
+            isStalled: leader?.shard.isStalled,
             windows: leader?.shard.windows)
+    }
+
+    /// A leader that was asked in vain, but that a quorum follows, and the view of its most advanced follower.
+    private static func followedLeader(
+        _ views: [(node: NodeID, shard: NodeStatus.Shard)], _ replies: Nodes.Replies<NodeStatus>
+    ) -> (node: NodeID, shard: NodeStatus.Shard)? {
+        let followers = views.filter { node, shard in
+            guard shard.role == "follower", shard.notVoting == nil, let leader = shard.leader else { return false }
+            return (try? replies[node]?.get())?.peers.contains(leader) == true
+        }
+        // A term has one leader, and that one belongs to its own quorum.
+        guard let best = followers.map(\.shard).max(by: { $0.applied < $1.applied }), let leader = best.leader,
+            case .failure = replies[NodeID(leader)],
+            followers.count + 1 > best.replicas.count(where: { $0.part == "voter" }) / 2
+        else { return nil }
+        return (NodeID(leader), best)
     }
 
     /// For each node, the lag of its slowest replica in entries. Only leaders know it. A new leader does not know it
@@ -335,14 +369,18 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
     /// it.
     package func isBehind(_ node: Node) -> Bool { !shards(behindOn: node).isEmpty }
 
-    /// The shards with a leader in which the replica of a running node is not in sync. A replica is in sync if it keeps
-    /// up with applying what the leader commits, if its node's disk lags by no more entries than a leader sends at a
-    /// time, and if it fetches no sorted runs.
+    /// The shards with a leader in which the replica of a running node is not in sync. A replica is in sync if its
+    /// leader knows its log, if it keeps up with that leader, and if it fetches no sorted runs. A stalled disk keeps all
+    /// replicas of its node from being in sync.
     package func shards(behindOn node: Node) -> [ShardID] {
         guard node.state == .running else { return [] }
-        let own = groups.filter { $0.leader != nil && $0.replicas.contains(node.id) }.map(\.id)
-        guard let lag = node.lag, lag <= Limits.maximumUncommittedEntries else { return own }
-        return own.filter(((node.catchingUp ?? []) + fetchingRuns(node)).contains)
+        let own = groups.filter { $0.leader != nil && $0.replicas.contains(node.id) }
+        if node.hasStalledDisk { return own.map(\.id) }
+        return own.filter { group in
+            // A leader that is slow to reach has not said what it knows.
+            let isUnknown = node.lag == nil && !nodes.contains { $0.id == group.leader && $0.state == .slow }
+            return isUnknown || ((node.catchingUp ?? []) + fetchingRuns(node)).contains(group.id)
+        }.map(\.id)
     }
 
     /// The shards for which a node lacks sorted runs while another running node has a complete replica. Without a

@@ -119,10 +119,11 @@ package struct Nodes: Sendable {
         } catch {
             guard isHere, error != .timeout, let port = topology.node(node)?.adminPort,
                 let page = try? await HTTPClient.get("/status", port: port, timeout: Self.statusTimeout),
-                let status = try? JSON.decode(NodeStatus.self, from: page.bytes),
+                var status = try? JSON.decode(NodeStatus.self, from: page.bytes),
                 // A node of another cluster may use this port now.
                 status.node == node.rawValue, status.cluster == topology.cluster.description
             else { throw error }
+            if case .unreachable = error, status.ready { status.clientTrouble = .cutOff }
             return status
         }
     }

@@ -25,6 +25,8 @@ struct MajorityCommits: Invariant {
         var preferred: NodeID?
         /// Whether the shard's replicas move, or some client cannot reach a node within two seconds.
         var mayMove: Bool
+        /// Whether a link from that leader to a client is slow.
+        var hasSlowClient: Bool
         /// Whether a link between its replicas has a limited bandwidth.
         var hasNarrowLink: Bool
         /// Whether the disk of one of its voters is slow or stalled.
@@ -40,8 +42,8 @@ struct MajorityCommits: Invariant {
     /// to write, and its last progress.
     private var watches: [(since: UInt64, idleUntil: UInt64, progressAt: UInt64, last: Sample)?]
 
-    /// The shards whose followers have replaced a leader because its links were full. An idle link looks better than a
-    /// full one that is just as narrow, so a shard may move once without a gain (decision record 0057).
+    /// The shards whose leader has given way because its links were full. An idle link looks better than a
+    /// full one that is just as narrow, so a shard may move once without a gain (decision record 0068).
     private var moved: Set<ShardID> = []
 
     init(shards: Int) { watches = Array(repeating: nil, count: shards) }
@@ -68,7 +70,7 @@ struct MajorityCommits: Invariant {
             watch.progressAt = now
         }
         watch.last = sample
-        watch.last.leader = sample.leader ?? last.leader
+        if sample.leader == nil { (watch.last.leader, watch.last.hasSlowClient) = (last.leader, last.hasSlowClient) }
         watches[shard.position] = watch
         let majority = "shard \(shard), whose majority has needed \(sample.pace) µs since \(watch.since) µs,"
         guard now - watch.progressAt <= sample.limit else {
@@ -76,7 +78,8 @@ struct MajorityCommits: Invariant {
         }
         guard now - watch.since > sample.limit else { return nil }
         hasJudged = true
-        let isPlanned = sample.mayMove || sample.leader == sample.preferred && sample.leader != last.leader
+        let isPlanned =
+            sample.mayMove || last.hasSlowClient || sample.leader == sample.preferred && sample.leader != last.leader
         guard sample.committed.term != last.committed.term, !isPlanned, now > sample.stalledAt + sample.limit
         else { return nil }
         // Only a write shows that a disk is slow.

@@ -147,6 +147,9 @@ extension World {
             pace: majority.pace, committed: (index, term), isIdle: leader.flatMap(replica)?.lastIndex == index,
             catchesUpAt: majority.bandwidth != nil && shortest < index ? shortest : nil,
             leader: leader?.node, preferred: map.wanted(shard).first, mayMove: movesReplicas || !hasNearClients,
+            hasSlowClient: (machines.count..<network.ends).contains { client in
+                leader.map { network[$0.position, client].injected > 0 } ?? false
+            },
             hasNarrowLink: places.contains { from in places.contains { network[from, $0].bandwidth != nil } },
             hasSlowDisk: places.contains { machines[$0].logSyncDelay > 0 || machines[$0].diskStalledUntil > now },
             stalledAt: stalledAt)
@@ -174,9 +177,9 @@ extension World {
         // A sorted run costs up to eight syncs, and those of a world are tiny.
         let hasDisk = load * 8 * parameters.syncLatency / UInt64(parameters.runRecords) <= 500_000
         // One shard may get most of the load. Its pipeline holds two entries, and a client gets half of its queue.
-        // A leader whose links lag by less than 150 ms does not give way to this majority.
+        // A leader whose links lag by less than `Lag.harmless` does not give way to this majority.
         let hasSlowLink = machines.indices.contains { a in machines.indices.contains { network[a, $0].injected > 0 } }
-        let underWay = load * 2 * (pace + (hasSlowLink ? 150_000 : 0)) / 1_000_000
+        let underWay = load * 2 * (pace + (hasSlowLink ? Lag.harmless.nanoseconds / 1_000 : 0)) / 1_000_000
         let hasRoom = underWay < min(parameters.entryRecords, parameters.shardQueueRecords / 4)
         return hasBandwidth && hasTime && hasDisk && hasRoom ? max(ServedDuringFaults.limit, 2_000_000 + 6 * pace) : nil
     }

@@ -117,6 +117,15 @@ extension World {
         machine.engine?.measureLinks(all: all) { wire(of: machine, $0).map(unsentBytes) ?? 0 }
     }
 
+    /// Output that has not reached the client's machine. What a deaf client does not read has reached it.
+    func undeliveredBytes(of machine: Machine, on id: ConnectionID) -> Int {
+        guard let (wire, side) = wire(of: machine, id), case let to = wire.sides[1 - side] else { return 0 }
+        let isBlocked = network.isPartitioned(machine.position, to.place)
+        return to.packets.reversed().lazy.prefix { [now] in isBlocked || $0.time > now }.reduce(0) {
+            $0 + $1.packet.count
+        }
+    }
+
     /// Bytes that wait in the socket of one side. A blocked path takes nothing, because nothing is acknowledged.
     private func unsentBytes(on wire: SimulatedWire, of side: Int) -> Int {
         let to = wire.sides[1 - side]

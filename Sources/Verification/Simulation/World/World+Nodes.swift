@@ -56,10 +56,7 @@ extension World {
         configuration.shardQueueRecords = parameters.shardQueueRecords
         configuration.entryRecords = parameters.entryRecords
         configuration.snapshotChunkBytes = parameters.snapshotChunk
-        // These replies also carry the trial load of a slow link, and tiny ones could not fill a narrow link.
-        if !plan.contains(where: { $0.kind == .narrowLinks }) {
-            configuration.repairReplyBytes = parameters.snapshotChunk
-        }
+        configuration.repairReplyBytes = parameters.snapshotChunk
         configuration.checkpointLagSegments = parameters.checkpointLagSegments
         configuration.feedWindowBytes = parameters.feedWindow
         configuration.feedRecords = parameters.feedRecords
@@ -169,6 +166,7 @@ extension World {
         trace.mix(monotonic.rawValue)
         noteSlowReaders(of: machine)
         measureLinks(of: machine, all: true)
+        engine.measureClients(now: monotonic) { undeliveredBytes(of: machine, on: $0) }
         engine.tick(now: monotonic, wall: wall)
         scheduleIteration(machine)
         machine.nextTick = .max
@@ -334,7 +332,9 @@ extension World {
     }
 
     private func failed(_ operation: DiskOperation, _ error: DiskError, of machine: Machine) {
-        if case .read = operation.kind {} else if operation.lane != .runs { machine.excusedUntil = now + 2_000_000 }
+        // The node learns of the failure when the other operations of its batch have ended.
+        let toldAt = now + machine.syncDelay + machine.logSyncDelay
+        if case .read = operation.kind {} else if operation.lane != .runs { machine.excusedUntil = toldAt + 2_000_000 }
         switch (error.code, operation.kind) {
         case (DiskError.noSpaceCode, _): strikes(.diskFull)
         case (DiskError.unreadableCode, .write): strikes(.failWrite)

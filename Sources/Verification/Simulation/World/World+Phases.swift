@@ -127,6 +127,11 @@ extension World {
         network.heal()
         kickWires()
         for machine in machines {
+            if machine.pausedUntil > now {
+                // Its next tick has been put off until the end of the pause.
+                machine.nextTick = now
+                queue.push(.tick(node: machine.position, life: machine.life), at: now + 1)
+            }
             machine.pausedUntil = 0
             machine.diskStalledUntil = 0
             machine.wallOffset = 0

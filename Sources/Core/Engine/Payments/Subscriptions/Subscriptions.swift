@@ -15,9 +15,6 @@ import SuanpanWire
 final class Subscriptions: NodePart {
     /// How often each feed sends a heartbeat with its cursor.
     private static let beat = MonotonicTime.Span.seconds(1)
-    /// A replica that has heard no leader or no quorum for this long leaves its subscribers to others. It is longer
-    /// than an ordinary election, and leaves a bank half of its second to respond through another replica.
-    private static let timeout = MonotonicTime.Span.milliseconds(400)
 
     private(set) var audiences: Audiences
     /// The live feeds that have lines for the next frame.
@@ -163,24 +160,24 @@ final class Subscriptions: NodePart {
         guard shard.ledger.epoch == context.map.epoch else { return false }
         // A learner may be days behind.
         guard group.isLeader || group.raft.membership.isVoter(me) else { return false }
-        func isRecent(_ time: MonotonicTime?) -> Bool { time.map { now - $0 < Self.timeout } ?? false }
+        func isRecent(_ time: MonotonicTime?) -> Bool { time.map { now - $0 < CatchUp.limit } ?? false }
         // A leader that is partitioned goes on for a while, and so do the followers on its side. The links show it
         // sooner.
         let quorum = Quorum.outcome(of: group.raft.membership) {
             $0.node == me.node || isRecent(links.peer($0.node)?.heardAt)
         }
+        guard quorum == .won else { return false }
+        if group.isLeader { return true }
         // On a full link the leader's node heartbeats are as late as its entries, so only the round trip shows the
-        // delay.
-        let lag = group.raft.leader.flatMap { links.peer($0.node)?.quality.lag } ?? .zero
-        let keepsUp =
-            isRecent(group.raft.leaderHeardAt) && lag < Self.timeout
-            && group.catchUp.isPrompt(applied: group.applied, now: now)
-        return quorum == .won && (group.isLeader || keepsUp)
+        // delay. An ordinary election is shorter than the limit.
+        let lag = group.raft.leader.flatMap { links.peer($0.node)?.quality.lag.current } ?? .zero
+        return isRecent(group.raft.leaderHeardAt) && lag < CatchUp.limit
+            && group.catchUp.keepsUp(applied: group.applied, now: now) && !links.clientReach.isSlow(now: now)
     }
 
     /// Runs at every heartbeat.
     func watch() {
-        guard links.linkWatch.maySuspect(now) else { return }
+        guard context.maySuspect else { return }
         for shard in replicas.groups.clearing where !shard.feeds.isEmpty && !hearsCommits(shard) {
             for feed in shard.feeds.all {
                 leave(feed, "this replica does not keep up with a leader: try another one")

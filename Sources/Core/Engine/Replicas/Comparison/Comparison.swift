@@ -32,6 +32,7 @@ struct HistorySummary: WireStruct, Equatable {
     var confirmed = LogIndex.zero
     /// See `PeerPace.mayVote`.
     var mayVote = true
+    var standing = Standing()
 
     var shard: ShardID { applied.shard }
 
@@ -43,6 +44,7 @@ struct HistorySummary: WireStruct, Equatable {
         try coder.field(&applied)
         try coder.field(&confirmed)
         try coder.field(&mayVote, "flag that a replica may vote")
+        try coder.field(&standing)
     }
 }
 

@@ -33,7 +33,7 @@ extension Replicas {
         return group.comparison.committed.map {
             HistorySummary(
                 committed: $0, last: last, applied: group.comparison.applied, confirmed: confirmed(in: group),
-                mayVote: !raft.fence.contains(.noVote) && !raft.isHalted)
+                mayVote: !raft.fence.contains(.noVote) && !raft.isHalted, standing: group.standing)
         }
     }
 

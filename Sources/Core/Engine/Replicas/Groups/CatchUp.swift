@@ -3,41 +3,32 @@ import SuanpanClearingModel
 /// Whether a replica keeps up with its leader. It works in rounds (Raft thesis §4.2.1): a round ends when the replica
 /// has applied what the leader had committed at its start. A short round shows that little was missing.
 struct CatchUp {
-    private static let shortRound = MonotonicTime.Span.seconds(1)
-    /// Longer than an election, in which there are no rounds.
-    private static let memory = MonotonicTime.Span.seconds(4)
+    /// A bank has a second or more to respond. If its replica is late by this time, it can still use another one.
+    static let limit = MonotonicTime.Span.milliseconds(400)
 
     private var round: (goal: LogIndex, began: MonotonicTime)?
-    /// When the last round ended; `nil` = it was long, or none has ended in this process.
-    private var levelAt: MonotonicTime?
-    /// How long the last round took; `nil` = none has ended in this process.
-    private var lastRound: MonotonicTime.Span?
+    /// False also while no round has ended in this process.
+    private var wasLastRoundShort = false
+    private var heardAt = MonotonicTime(0)
 
     /// The leader has said how much is committed.
     mutating func heard(commit: LogIndex, applied: LogIndex, now: MonotonicTime) {
         if let round, applied >= round.goal {
-            levelAt = now - round.began < Self.shortRound ? now : nil
-            (self.round, lastRound) = (nil, now - round.began)
+            wasLastRoundShort = now - round.began < Self.limit
+            self.round = nil
         }
+        // What was committed while no leader was heard has waited for longer than this round will show.
+        if now - exchange(&heardAt, with: now) >= Self.limit { wasLastRoundShort = false }
         if applied >= commit {
             round = nil
-            levelAt = now
-            lastRound = .zero
+            wasLastRoundShort = true
         } else if round == nil {
             round = (commit, now)
         }
     }
 
-    /// Whether the replica applies within 400 ms what its leader commits. A bank has a second or more to respond, so it
-    /// can still do that through another replica.
-    func isPrompt(applied: LogIndex, now: MonotonicTime) -> Bool {
-        let limit = MonotonicTime.Span.milliseconds(400)
-        if let round, applied < round.goal, now - round.began >= limit { return false }
-        return lastRound.map { $0 < limit } ?? false
-    }
-
-    func isLevel(applied: LogIndex, now: MonotonicTime) -> Bool {
-        if let round, applied < round.goal, now - round.began >= Self.shortRound { return false }
-        return levelAt.map { now - $0 < Self.memory } ?? false
+    func keepsUp(applied: LogIndex, now: MonotonicTime) -> Bool {
+        if let round, applied < round.goal, now - round.began >= Self.limit { return false }
+        return wasLastRoundShort
     }
 }

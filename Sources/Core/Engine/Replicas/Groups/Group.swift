@@ -45,10 +45,16 @@ final class Group {
     /// Since when this replica has neither led nor heard a leader, as `LeaderWatch` has seen it once a second.
     var leaderlessSince: MonotonicTime?
     var catchUp = CatchUp()
-    /// When this node last tried to return the group to its preferred leader, and how long it waits before the next
-    /// try.
-    private(set) var lastPreferredTry = MonotonicTime(0)
-    private(set) var preferredBackOff = MonotonicTime.Span.seconds(1)
+    /// As of the last heartbeat. This and the next five belong to `Placement.rankLeaders`.
+    var standing = Standing(Handicaps(.behind, .probation))
+    var probationEndsAt = MonotonicTime(0)
+    var trialEndsAt = MonotonicTime(0)
+    /// Since when this leader's quorum has not been quick.
+    var slowSince: MonotonicTime?
+    /// When this replica has last tried to hand its leadership over, and with which handicaps.
+    var lastTransfer = (at: MonotonicTime(0), handicaps: Handicaps())
+    /// Since the last heartbeat.
+    var appliedBytes = 0
     /// An entry of this replica's log that a peer has applied too. So this entry and all entries before it are
     /// committed, even if `commit` is lower.
     var confirmed: (index: LogIndex, term: Term)?
@@ -133,12 +139,6 @@ final class Group {
         guard nodes != wanted else { return }
         wanted = nodes
         raft.preferred = nodes.first
-        preferredBackOff = .seconds(1)
-    }
-
-    func noteTransferTry(now: MonotonicTime) {
-        lastPreferredTry = now
-        preferredBackOff = min(preferredBackOff * 2, .seconds(60))
     }
 
     /// Whether the header of the next entry fits the ledger. One of another history usually does not.
@@ -176,6 +176,7 @@ final class Group {
         case .noop: break
         }
         head.pass(entry)
+        appliedBytes += entry.payload.count
         comparison.reach(runningHash)
         stuckSince = nil
         raft.applied(through: entry.index)
