@@ -13,13 +13,17 @@ extension Placement {
 
     /// Runs at every heartbeat, and at once when the node stops or its disk is full.
     func rankLeaders() {
+        // In this usual case, no quorum need be searched for lags and stalls.
+        let areAllPeersQuick = links.peers.allSatisfy {
+            $0.quality.lag.atMost <= Lag.harmless && $0.syncTime < Limits.slowSync
+        }
         for group in replicas.groups.all {
             let members = group.raft.inspectMembership()
             guard group.isLeader else {
-                assessFollower(group, members)
+                assessFollower(group, members, areAllPeersQuick: areAllPeersQuick)
                 continue
             }
-            let wait = assessLeader(group, members)
+            let wait = assessLeader(group, members, areAllPeersQuick: areAllPeersQuick)
             if !group.standing.handicaps.isEmpty { giveWay(group, wait: wait) }
         }
     }
@@ -55,25 +59,30 @@ extension Placement {
     }
 
     /// A follower is judged strictly: also by what is over, or has only just begun.
-    private func assessFollower(_ group: Group, _ members: Membership) {
+    private func assessFollower(_ group: Group, _ members: Membership, areAllPeersQuick: Bool) {
         var handicaps = handicaps(of: group)
-        let hasSlowLinks = quorumTime(group, members) { $0.quality.lag.lasting } ?? .zero > Lag.harmless
+        // A getter that is called on the group's property would copy the whole replica.
+        let (hasLeader, mayCampaign) = replicas.raft(of: group) { raft, _ in (raft.leaderIsLive, raft.mayCampaign) }
+        let hasSlowLinks =
+            !areAllPeersQuick && quorumTime(group, members, by: \.quality.lag.lasting) ?? .zero > Lag.harmless
         if hasSlowLinks, now < group.trialEndsAt { group.trialEndsAt = now + Limits.probation }
         handicaps[.behind] = !group.catchUp.keepsUp(applied: group.applied, now: now)
         // The waits for one disk vary twofold, and a shard must not leave it again at once.
         handicaps[.slow] = hasSlowLinks || replicas.persists.syncTime(now: now) * 2 >= Limits.slowSync
         handicaps[.lacksRuns] = group.clearing?.lacksRuns ?? false
-        if !handicaps.faults.isEmpty || !group.raft.leaderIsLive { group.probationEndsAt = now + Limits.probation }
+        if !handicaps.faults.isEmpty || !hasLeader { group.probationEndsAt = now + Limits.probation }
         if links.clientReach.lag.atMost > Lag.harmless { handicaps[.slowToClients] = true }
         handicaps[.onTrial] = now < group.trialEndsAt
         handicaps[.probation] = now < group.probationEndsAt || !handicaps.faults.isEmpty
-        let pace = group.raft.mayCampaign ? quorumTime(group, members) { $0.quality.lag.atMost + $0.syncTime } : nil
+        let pace = mayCampaign ? quorumTime(group, members) { $0.quality.lag.atMost + $0.syncTime } : nil
         group.slowSince = nil
         group.standing = Standing(handicaps, pace: pace.map { max($0, replicas.persists.syncTime(now: now)) })
-        group.raft.defers = group.comparison.others.contains { other in
-            other.summary.standing.handicaps.faults < handicaps.faults && other.node != group.raft.leader?.node
-                && links.peer(other.node)?.isAlive == true
-        }
+        group.raft.defers =
+            !handicaps.faults.isEmpty
+            && group.comparison.others.contains { other in
+                other.summary.standing.handicaps.faults < handicaps.faults && other.node != group.raft.leader?.node
+                    && links.peer(other.node)?.isAlive == true
+            }
         if handicaps[.onTrial] { sendTrialLoad(of: group, to: members) }
         group.appliedBytes = 0
     }
@@ -81,7 +90,7 @@ extension Placement {
     /// A leader is judged leniently: only by what holds it up now.
     ///
     /// - Returns: for how long slow links or disks hold it up.
-    private func assessLeader(_ group: Group, _ members: Membership) -> Span {
+    private func assessLeader(_ group: Group, _ members: Membership, areAllPeersQuick: Bool) -> Span {
         // A disk that is slow all the time still works. Voters beyond this leader's reach have nothing to write, so
         // they may only seem faster, and two leaders would hand the shard back and forth.
         func stall(of peer: Peer) -> Span {
@@ -91,8 +100,10 @@ extension Placement {
         }
         var handicaps = handicaps(of: group)
         let ownStall = handicaps[.stalled] ? replicas.persists.age(now: now) : .zero
-        let wait = quorumTime(group, members) { $0.quality.lag.atLeast + stall(of: $0) } ?? .zero
-        let mayBeSlow = quorumTime(group, members) { $0.quality.lag.atMost + stall(of: $0) } ?? .zero > Lag.harmless
+        let mayBeSlow =
+            !areAllPeersQuick
+            && quorumTime(group, members) { $0.quality.lag.atMost + stall(of: $0) } ?? .zero > Lag.harmless
+        let wait = mayBeSlow ? quorumTime(group, members) { $0.quality.lag.atLeast + stall(of: $0) } ?? .zero : .zero
         group.slowSince = mayBeSlow ? group.slowSince ?? now : nil
         handicaps[.slow] = wait > Lag.harmless
         if handicaps[.slow], quorumTime(group, members, by: stall) ?? .zero > .zero { handicaps[.stalled] = true }
