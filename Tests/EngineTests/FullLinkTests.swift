@@ -64,6 +64,14 @@ struct FullLinkTests {
         cluster.expect(cluster.leader(of: shard) != nil, within: 2_000)
     }
 
+    @Test("a leader that will hand over for its narrow links has nothing shed", arguments: [10_000, 30_000, 80_000])
+    mutating func narrowLeader(bytesPerSecond: Int) {
+        cluster.slow(leader, to: followers, Pace(bytesPerSecond: bytesPerSecond))
+        let codes = pay(seconds: 6).compactMap { scenario.client.refusals[$0]?.code }
+        #expect(cluster.leader(of: shard).map(followers.contains) == true)
+        #expect(codes.contains(.unavailable) && !codes.contains(.overloaded), "\(codes)")
+    }
+
     @Test("one entry that takes seconds passes, and costs no election")
     func largeEntry() {
         cluster.kill(followers[0])

@@ -232,7 +232,7 @@ struct RaftOperationTests {
         cluster.setClock(1, offsetMicros: -600_000)
         var skewed = false
         cluster.watch = { [unowned cluster] id, _ in
-            if id == replica(1), cluster[1].isClockSkewed {
+            if id == replica(1), cluster[1].hasWrongClock {
                 skewed = true
                 #expect(cluster[1].clockSkewMicros.map { $0 < -590_000 && $0 > -610_000 } ?? true)
             }

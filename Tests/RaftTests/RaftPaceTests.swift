@@ -245,10 +245,10 @@ struct RaftPaceTests {
     func clockBehindQueue(senders: [UInt32]) {
         let slow = SlowGroup(RaftOperationTests.busy())
         for node in senders { slow.delays[node] = .seconds(2) }
-        let isMisled = slow.run(.seconds(10)) { slow.group[1].isClockSkewed }
+        let isMisled = slow.run(.seconds(10)) { slow.group[1].hasWrongClock }
         #expect(!isMisled && slow.group.leader == replica(1))
         slow.group.setClock(1, offsetMicros: 5_000_000)
-        let isNoticed = slow.run(.seconds(5)) { slow.group[1].isClockSkewed }
+        let isNoticed = slow.run(.seconds(5)) { slow.group[1].hasWrongClock }
         #expect(isNoticed)
     }
 
@@ -258,7 +258,7 @@ struct RaftPaceTests {
         slow.delays[1] = .seconds(1)
         slow.run(.seconds(5))
         slow.group.setClock(1, offsetMicros: 1_200_000)
-        let isNoticed = slow.run(.seconds(2)) { slow.group[1].isClockSkewed }
+        let isNoticed = slow.run(.seconds(2)) { slow.group[1].hasWrongClock }
         #expect(isNoticed)
     }
 

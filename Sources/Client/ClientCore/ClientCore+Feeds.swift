@@ -32,35 +32,15 @@ extension ClientCore {
         followFeeds(now, &out)
     }
 
-    /// Subscribes where a shard has no active stream, and leaves nodes that are silent.
-    ///
-    /// - Parameter stall: for how long this program has just been stalled. That time is no silence of the nodes.
-    mutating func followFeeds(after stall: MonotonicTime.Span = .zero, _ now: MonotonicTime, _ out: inout ClientOutput)
-    {
-        for index in connections.indices where stall > .zero && streams.contains(where: { $0.connection == index }) {
-            connections[index].lastProgress = min(connections[index].lastProgress + stall, now)
-        }
+    /// Subscribes where a shard has no active stream.
+    mutating func followFeeds(_ now: MonotonicTime, _ out: inout ClientOutput) {
         for at in streams.indices where !streams[at].isOver {
             if let connection = streams[at].connection {
-                // A node sends something for each subscription every second. So a longer silence is a failure.
-                // If the other replicas have given the node up too, a bank must not wait until its requests time out.
-                let heardAt = nodes[connections[connection].node].lastHeard
-                if streams[at].desertedAt.map({ heardAt >= $0 }) == true { streams[at].desertedAt = nil }
                 keepWitness(of: at, beside: connections[connection].node, now, &out)
-                let timeout = feedTimeout(at: nodes[connections[connection].node]) + connections[connection].roundTrip
-                if streams[at].desertedAt != nil || now - connections[connection].lastProgress > timeout {
-                    drop(connection, now, &out)
-                }
             } else if now >= streams[at].retryAt {
                 subscribeAtReplica(at, now, &out)
             }
         }
-    }
-
-    /// How long a feed waits for a silent node. An idle connection to a node that its peers miss still looks ready, so
-    /// a feed may move there later. It must leave again before its authorisation requests time out.
-    private func feedTimeout(at node: NodeSigns) -> MonotonicTime.Span {
-        node.isMissed ? configuration.silence + node.distance : configuration.silentFeed
     }
 
     /// A bank keeps a connection to a second replica, which tells it when the first one falls silent.
@@ -69,15 +49,6 @@ extension ClientCore {
             let other = routes[Int(streams[at].subscription.shard.rawValue)].replicas.first(where: { $0 != node })
         else { return }
         want(bundles[bundleIndex(streams[at].identity, other)].lowerBound, now, &out)
-    }
-
-    /// Another node misses this one. If this client has not heard it lately either, its feeds go elsewhere.
-    mutating func desertIfSilent(_ node: Int, _ now: MonotonicTime) {
-        guard now - nodes[node].lastHeard >= Limits.heartbeatInterval * 2 else { return }
-        nodes[node].missedAt = now
-        for at in streams.indices where streams[at].connection.map({ connections[$0].node }) == node {
-            streams[at].desertedAt = now
-        }
     }
 
     private mutating func subscribeAtReplica(_ at: Int, _ now: MonotonicTime, _ out: inout ClientOutput) {
@@ -98,10 +69,11 @@ extension ClientCore {
         if connections[index].inflight == 0 { connections[index].lastProgress = now }
         // An idle connection to a machine without power still looks ready. A live node replies to the ping at once.
         if now - nodes[node].lastHeard > configuration.silentFeed {
-            nodes[node].missedAt = now
+            if !nodes[node].isMissed { nodes[node].missedAt = now }
             ping(on: index, now)
         }
         streams[at].connection = index
+        streams[at].subscribedAt = now
         streams[at].attempt += 1
         let subscription = streams[at].subscription
         let request = request(of: at)
@@ -131,7 +103,6 @@ extension ClientCore {
 
     private mutating func leaveReplica(_ at: Int, _ now: MonotonicTime) {
         streams[at].connection = nil
-        streams[at].desertedAt = nil
         streams[at].replica += 1
         streams[at].leader = nil
         streams[at].failures += 1

@@ -41,7 +41,11 @@ extension ClientCore {
         case .suspicion:
             var reader = WireReader(body)
             guard let node = (try? reader.id(NodeID.self)).flatMap(position(of:)) else { return }
-            guard (try? reader.u8()) == 1 else { return desertIfSilent(node, now) }
+            guard (try? reader.u8()) == 1 else {
+                // Another node misses this one. That counts only if this client has not heard it lately either.
+                if now - nodes[node].lastHeard >= Limits.heartbeatInterval * 2 { nodes[node].missedAt = now }
+                return
+            }
             // The node's output is late. Whatever it still has to say, other replicas say sooner.
             for late in connections.indices where connections[late].node == node && late != connection {
                 if connections[late].isOpen { drop(late, now, &out) }
@@ -156,7 +160,7 @@ extension ClientCore {
         }
         for at in streams.indices where Int(streams[at].subscription.shard.rawValue) == route {
             guard let index = streams[at].connection else { continue }
-            if connections[index].isSuspect, connections[index].node != node { streams[at].desertedAt = now }
+            if connections[index].isSuspect, connections[index].node != node { drop(index, now, &out) }
         }
     }
 

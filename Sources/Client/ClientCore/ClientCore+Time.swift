@@ -20,13 +20,12 @@ extension ClientCore {
         for slot in fired { timerFired(slot, now, &out) }
         // After a stall of this program, replies may wait unread in its sockets. The next tick comes after them.
         let longestGap = slab.used > 0 ? configuration.backoffMaximum : configuration.silence
-        let stall = now - (tickedAt + longestGap)
-        hasSkippedWatch = stall > .zero && !hasSkippedWatch
+        hasSkippedWatch = now - tickedAt > longestGap && !hasSkippedWatch
         tickedAt = now
         if !hasSkippedWatch { watchConnections(now, &out) }
         probeSilentLeaders(now, &out)
         if now >= watch.dueAt { requestMap(now, &out) }
-        if !streams.isEmpty { followFeeds(after: stall, now, &out) }
+        followFeeds(now, &out)
         pumpAll(now, &out)
     }
 
@@ -72,7 +71,12 @@ extension ClientCore {
         return true
     }
 
+    /// Finds the nodes that are silent although something is due from them: a hello, a reply, or the beat of a feed.
     private mutating func watchConnections(_ now: MonotonicTime, _ out: inout ClientOutput) {
+        for at in streams.indices {
+            guard let index = streams[at].connection else { continue }
+            if hasSilentFeed(streams[at], on: connections[index], now) { drop(index, now, &out) }
+        }
         for index in connections.indices {
             switch connections[index].phase {
             case .idle: if configuration.keepAllConnected { want(index, now, &out) }
@@ -113,6 +117,16 @@ extension ClientCore {
                 }
             }
         }
+    }
+
+    /// A node sends something for each subscription every second. If its peers miss it too, a bank must not wait that
+    /// long, or its authorisation requests time out. An idle connection to such a node still looks ready, so a feed may
+    /// move there later.
+    private func hasSilentFeed(_ stream: FeedStream, on connection: Connection, _ now: MonotonicTime) -> Bool {
+        let node = nodes[connection.node]
+        if node.isMissed, stream.subscribedAt < node.missedAt { return true }
+        let timeout = node.isMissed ? configuration.silence + node.distance : configuration.silentFeed
+        return now - connection.lastProgress > timeout + connection.roundTrip
     }
 
     /// A machine without power does not refuse a connection, so only time shows that it will not open. The client then

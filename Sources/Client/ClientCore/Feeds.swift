@@ -129,7 +129,6 @@ struct FeedStream {
     var retryAt: MonotonicTime
     /// Each attempt has its own number. So frames of an earlier one are not mistaken for frames of the present one.
     var attempt: UInt64 = 0
-    /// When the client learnt that other nodes miss the node of `connection` too.
-    var desertedAt: MonotonicTime?
+    var subscribedAt = MonotonicTime(0)
     var isOver = false
 }

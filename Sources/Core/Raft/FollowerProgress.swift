@@ -27,7 +27,6 @@ package struct FollowerStatus: Hashable, Sendable {
     package var maySucceed: Bool
     /// Whether the follower's wall clock would let it lead.
     package var hasFitClock: Bool
-    package var isVoter: Bool
 }
 
 /// What the leader knows about one follower.
@@ -64,8 +63,6 @@ struct FollowerProgress: Sendable {
     /// The follower may have forgotten votes and acknowledgements. The leader leaves it out of every quorum until it
     /// has recovered.
     var isRecovering = false
-    /// When the follower last said that its state is lost.
-    var stateWantedAt: MonotonicTime?
     /// The newest recovery nonce that the follower reported, and the end of this leader's log at that time.
     var recovery: (nonce: RaftMessage.RecoveryNonce, since: LogIndex)?
     /// The entry that removed the follower. The leader sends to the follower until the follower knows of its removal.

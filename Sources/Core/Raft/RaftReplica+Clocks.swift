@@ -73,9 +73,6 @@ extension RaftReplica {
         return low < -Int64(Limits.clockTolerance) ? .split : .near(aheadMicros: skew)
     }
 
-    /// This leader's clock is too far from its voters' clocks. It refuses proposals with `.clockUnverified`.
-    package var isClockSkewed: Bool { if case .skewed = clock { true } else { false } }
-
     /// Whether this replica may propose an entry with this wall clock now.
     ///
     /// O(1). The function is `mutating` only to avoid a copy of the replica: the engine calls it after every loop

@@ -32,11 +32,9 @@ extension RaftReplica {
         case .promote(let replica):
             guard membership.isLearner(replica) else { return .notLearner }
             let follower = followers.first { $0.replica == replica }
-            let lag = log.lastIndex - (follower?.match ?? .zero)
             // Only an acknowledgement shows that the end of the learner's recovery is durable.
-            let hasAcknowledged = follower.map { $0.match > .zero } ?? false
-            let keepsUp = follower?.state == .replicate && hasAcknowledged
-            return keepsUp && lag <= Limits.maximumUncommittedEntries ? nil : .behind(lag)
+            if let follower, follower.state == .replicate, follower.match > .zero { return nil }
+            return .behind(log.lastIndex - (follower?.match ?? .zero))
         case .remove: return nil
         }
     }

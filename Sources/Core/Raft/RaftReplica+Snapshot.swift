@@ -39,12 +39,6 @@ extension RaftReplica {
         finish(&effects)
     }
 
-    /// A follower said that it has lost its state. For some seconds the leader does not transfer leadership to it.
-    package mutating func noteLostState(at replica: ReplicaID) {
-        guard let position = followers.firstIndex(where: { $0.replica == replica }) else { return }
-        followers[position].stateWantedAt = now
-    }
-
     /// The snapshot of a leader is durable here. The log store has already staged a log start after `index`.
     ///
     /// If the log had other entries after `index`, an effect removes them. If the log ended before `index`, the next

@@ -38,8 +38,7 @@ extension RaftReplica {
         followers.filter { $0.departing == nil }.map {
             FollowerStatus(
                 replica: $0.replica, state: $0.state, match: $0.match, lag: max(0, log.lastIndex - $0.match),
-                lastHeard: $0.lastHeard, maySucceed: maySucceed($0), hasFitClock: hasFitClock($0),
-                isVoter: membership.isVoter($0.replica))
+                lastHeard: $0.lastHeard, maySucceed: maySucceed($0), hasFitClock: hasFitClock($0))
         }
     }
 }

@@ -46,12 +46,10 @@ extension RaftReplica {
         return .started(target)
     }
 
-    /// Whether a follower is a voter that replies, is not recovering, and has a state.
+    /// Whether a follower is a voter that replies, takes entries, and is not recovering.
     func maySucceed(_ follower: FollowerProgress) -> Bool {
-        guard memberships.current.isVoter(follower.replica), follower.state == .probe || follower.state == .replicate,
-            !follower.isRecovering, follower.stateWantedAt.map({ now - $0 >= .seconds(3) }) ?? true
-        else { return false }
-        return isResponsive(follower)
+        memberships.current.isVoter(follower.replica) && (follower.state == .probe || follower.state == .replicate)
+            && !follower.isRecovering && isResponsive(follower)
     }
 
     /// Sends TimeoutNow, so that the target campaigns, as soon as it has enough of the log.

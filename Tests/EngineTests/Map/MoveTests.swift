@@ -68,6 +68,32 @@ struct MoveTests {
         try scenario.expectKnown(kept, at: 4)
     }
 
+    @Test("do not vote before they keep up")
+    func learnerBehind() throws {
+        let scenario = try Scenario(shards: 1)
+        let cluster = scenario.cluster
+        try scenario.addNodes()
+        let new = scenario.machine(4)
+        var sent: UInt64 = 0
+        // 128 KB a second, which is more than the links to the new node carry.
+        func pay(seconds: Int) throws {
+            for _ in 0..<seconds * 20 {
+                let leader = try #require(cluster.leader(of: shard))
+                if scenario.client.connection?.node != leader { cluster.connect(scenario.client, to: leader) }
+                _ = scenario.submit((1...50).map { scenario.payment(sent + $0, from: 0, to: 1, amount: 1) })
+                sent += 50
+                cluster.run(milliseconds: 50)
+            }
+        }
+        try pay(seconds: 2)
+        cluster.slow(new.node, Pace(bytesPerSecond: 100_000))
+        try scenario.decommission(1)
+        try pay(seconds: 15)
+        #expect(!cluster.isVoter(new.replica, of: shard))
+        try scenario.awaitRest(within: 30_000)
+        #expect(cluster.isVoter(new.replica, of: shard))
+    }
+
     @Test("get old entries no faster than the copy rate", arguments: [true, false])
     func pace(isSlow: Bool) throws {
         let scenario = try Scenario(nodes: 1, shards: 1) { if isSlow { $0.copyBytesPerSecond = 500 } }

@@ -79,11 +79,12 @@ extension Payments {
         if now >= shard.rules.paysUntil || leader.waitsAfterLoss, submit.debitsAnew {
             return Refusal(.unavailable, message: leader.lossBlockers.first?.why ?? "the shard waits for the directory")
         }
+        if leader.waitsForLinks, !submit.onlyEndsPayments { return leader.fullLinksRefusal }
         let account = connection.account
         guard shard.queue.hasRoom(for: submit.count, of: account),
             connection.pendingRequests + requests <= Limits.connectionWindowRequests,
             connection.pendingBytes + bytes <= Limits.connectionWindowBytes, duplicateCheck.hasRoom(for: account),
-            !shard.areRunsBehind && !leader.waitsForLinks && !isFlooded(leader, by: account) || submit.onlyEndsPayments
+            !shard.areRunsBehind && !isFlooded(leader, by: account) || submit.onlyEndsPayments
         else { return Refusal(.overloaded) }
         return nil
     }

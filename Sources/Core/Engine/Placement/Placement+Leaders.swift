@@ -121,8 +121,7 @@ extension Placement {
     private func quorumTime(_ group: Group, _ members: Membership, by time: (Peer) -> Span) -> Span? {
         Quorum.fastest(in: members) { voter in
             guard voter != me else { return .zero }
-            let mayVote = group.comparison.others.contains { $0.node == voter.node && $0.summary.mayVote }
-            return mayVote ? links.peer(voter.node).map(time) : nil
+            return group.summary(on: voter.node)?.mayVote == true ? links.peer(voter.node).map(time) : nil
         }
     }
 
@@ -171,7 +170,7 @@ extension Placement {
         let followers = group.raft.followerStatus
         let better = followers.enumerated().compactMap { position, follower -> Successor? in
             guard follower.maySucceed, let peer = links.peer(follower.replica.node), peer.isAlive,
-                var standing = group.comparison.others.first(where: { $0.node == peer.node })?.summary.standing
+                var standing = group.summary(on: peer.node)?.standing
             else { return nil }
             // What only the leader knows. A shard that clients use does not return to a node that none has found yet.
             standing.handicaps[.wrongClock] = !follower.hasFitClock

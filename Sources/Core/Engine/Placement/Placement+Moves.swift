@@ -80,11 +80,12 @@ extension Placement {
         return nodes.contains { nodes.count(where: $0.sharesMachine) > max(1, after.count / 2) }
     }
 
-    /// Whether a learner may vote. It has applied the newest membership, so it cannot have been removed since its
-    /// report. To replace a live voter it also needs the old entries: otherwise a move would lose a copy of them.
+    /// Whether a learner may vote. It keeps up, and has applied the newest membership, so it cannot have been removed
+    /// since its report. To replace a live voter it also needs the old entries, or a move would lose a copy of them.
     private func isReady(_ learner: ReplicaID, _ group: Group) -> Bool {
         guard let node = links.peer(learner.node)?.report, node.replica == learner, let report = node[group.shard],
-            report.progress > .unfit, report.applied >= group.raft.membershipIndex
+            report.progress > .unfit, report.applied >= group.raft.membershipIndex,
+            group.summary(on: learner.node)?.standing.handicaps[.behind] == false
         else { return false }
         let voters = group.raft.membership.voters
         let replacesDead = voters.contains { voter in

@@ -67,7 +67,6 @@ extension StateTransfer {
     /// A follower needs a state that includes the entry at `reaching`.
     func wanted(_ shard: ShardID, reaching: LogIndex, by replica: ReplicaID) {
         guard let group = replicas.groups[shard], group.isLeader, reaching <= group.applied else { return }
-        group.raft.noteLostState(at: replica)
         snapshotSender.begin(of: group, to: replica, reaching: reaching)
     }
 }

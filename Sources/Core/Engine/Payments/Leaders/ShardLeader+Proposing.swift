@@ -1,4 +1,5 @@
 import SuanpanClearingModel
+import SuanpanWire
 
 /// How a leader closes its open entry and proposes it to Raft.
 ///
@@ -27,6 +28,13 @@ extension ShardLeader {
         }
         let sent = group.raft.sentToQuorum
         waitsForLinks = proposed.first { $0.index > sent }.map { now - $0.entry.closedAt > Self.longestWait } ?? false
+    }
+
+    /// Clients shed what is refused as `overloaded`. So a leader says that only when the ranking has found it slow, and
+    /// no better voter. Until then clients keep their payments, because a successor may soon take them all.
+    var fullLinksRefusal: Refusal {
+        let stays = group.standing.handicaps[.slow] && !group.raft.isTransferring
+        return Refusal(stays ? .overloaded : .unavailable, message: "the links of the shard's leader are full")
     }
 
     /// Whether another entry may be proposed now. Also false while the leader transfers its leadership, or while its

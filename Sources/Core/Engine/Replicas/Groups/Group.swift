@@ -130,6 +130,9 @@ final class Group {
     /// a snapshot.
     var lacksState: Bool { raft.fence.contains(.noState) }
 
+    /// What the replica on a connected peer has said in its last heartbeat.
+    func summary(on node: NodeID) -> HistorySummary? { comparison.others.first { $0.node == node }?.summary }
+
     var isReady: Bool { isLeader && readyTerm == raft.term }
 
     /// Whether the replica is neither wanted nor a member. It waits for a leader's `Removal`.
