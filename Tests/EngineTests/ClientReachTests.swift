@@ -91,7 +91,7 @@ struct ClientReachTests {
     @Test("gives way if its output reaches most participants late, and returns ever more rarely")
     func lateOutput() throws {
         var returns: [Int] = []
-        for second in stride(from: 0, to: 240, by: 4) {
+        for second in stride(from: 0, to: 300, by: 4) {
             guard cluster.leader(of: shard) == leader else {
                 cluster.run(milliseconds: 4_000)
                 continue
@@ -109,9 +109,46 @@ struct ClientReachTests {
             cluster.run(milliseconds: 2_000)
             #expect(cluster.machine(leader).engine?.clientTrouble == .slow)
         }
-        try #require(returns.count == 3)
-        #expect(returns[1] >= 60 && returns[2] - returns[1] >= 120)
+        try #require(returns.count == 4)
+        #expect(returns[1] >= 10 && returns[2] - returns[1] >= 40 && returns[3] - returns[2] >= 160)
         #expect(cluster.machine(leader).gaveWay(because: .slowToClients))
+    }
+
+    @Test("gives way also to nodes whose own output was late a moment ago")
+    func othersHaveRetreated() {
+        let earlier = cluster.topology.placements[1].nodes.dropFirst().flatMap { clients(1, 2, at: $0) }
+        for client in earlier { client.isLate = true }
+        cluster.run(milliseconds: 2_000)
+        // The last account that leaves is no lone one: others were late with it.
+        for client in earlier {
+            cluster.close(client)
+            cluster.run(milliseconds: 100)
+        }
+        cluster.run(milliseconds: 3_500)
+        #expect(cluster.machine(follower).engine?.clientTrouble == .wasSlow)
+        for client in clients(1, 2, at: leader) { client.isLate = true }
+        cluster.expect(cluster.leader(of: shard) != leader, within: 2_000)
+    }
+
+    @Test("is passed on ever more rarely if it is late wherever it goes", arguments: [[1], [1, 2, 3]] as [[UInt32]])
+    func lateWhereverItGoes(banks: [UInt32]) {
+        var (late, node) = ([TestClient](), NodeID?.none)
+        var moves: [Int] = []
+        for tenth in 0..<3_000 {
+            if let now = cluster.leader(of: shard), now != node {
+                for client in late { cluster.close(client) }
+                if node != nil { moves.append(tenth / 10) }
+                (late, node) = (banks.flatMap { clients($0, at: now) }, now)
+                for client in late { client.isLate = true }
+            }
+            cluster.run(milliseconds: 100)
+        }
+        if banks.count == 1 {
+            // Each of the three nodes gives way at most once a minute.
+            #expect(zip(moves, moves.dropFirst(3)).allSatisfy { $1 - $0 >= 60 } && !moves.isEmpty, "\(moves)")
+        } else {
+            #expect(moves.count < 16 && moves.count { $0 >= 100 } <= 3, "\(moves)")
+        }
     }
 
     @Test("stays if a minority is late, however many connections it has")
@@ -122,13 +159,13 @@ struct ClientReachTests {
         #expect(sendRequest(late, seconds: 10) == 0 && idle.allSatisfy { $0.connection != nil })
     }
 
-    @Test("returns after a minute if its late connections have been idle since")
+    @Test("returns after ten seconds if its late connections have been idle since")
     func lateAndThenIdle() {
         let late = clients(1, 2, at: leader)
         for client in late { client.isLate = true }
         cluster.expect(cluster.leader(of: shard) != leader)
         for client in late { client.isLate = false }
-        cluster.expect(cluster.machine(leader).engine?.clientTrouble == nil, within: 65_000)
+        cluster.expect(cluster.machine(leader).engine?.clientTrouble == nil, within: 15_000)
     }
 
     @Test("stays if only the bytes that TLS adds to the newest reply are missing")

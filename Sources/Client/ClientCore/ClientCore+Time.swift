@@ -219,10 +219,11 @@ extension ClientCore {
                 let silence =
                     node.isNewcomer
                     ? "node \(node.site.id) has not joined the cluster yet" : "no reply from node \(node.site.id)"
+                // Without any reply, the client cannot know whether there is a leader.
+                let reason = slab.entries[index].lastRefusal == nil ? "no reply from any node" : code.reason
                 let message =
                     routes[route].isFixed
-                    ? silence
-                    : code.reason + (shard.isDirectory ? " in the directory" : " in shard \(shard)")
+                    ? silence : reason + (shard.isDirectory ? " in the directory" : " in shard \(shard)")
                 return end(slot, call: .refused(Refusal(code, shard: shard, message: message)), &out)
             }
             return end(slot, call: .unknown, &out)

@@ -93,7 +93,8 @@ extension Engine {
     ///   its way: then the client does not read, and the network is not to blame.
     package func measureClients(now: MonotonicTime, undeliveredBytes: (ConnectionID) -> Int) {
         context.advance(to: now)
-        if phase == .running, heartbeats.isDue(now) { links.measureClients(undeliveredBytes) }
+        guard phase == .running, heartbeats.isDue(now) else { return }
+        links.measureClients(leads: replicas.groups.all.contains(where: \.isLeader), undeliveredBytes)
     }
 
     // MARK: Frames

@@ -51,7 +51,7 @@ final class NodeHeartbeats: NodePart {
     private var heartbeat: NodeHeartbeat {
         NodeHeartbeat(
             isUntried: links.clientReach.isUntried(now: now),
-            hasLeftClients: links.clientReach.isSlow(now: now)
+            hasLeftClients: links.clientReach.hasRetreated(now: now)
                 && !replicas.groups.clearing.contains(where: \.group.isLeader),
             directoryVersion: replicas.servedDirectory?.version ?? .zero, windows: payments.windows, sentAt: now,
             syncAge: replicas.persists.age(now: now), longestSync: replicas.persists.longest.wait,

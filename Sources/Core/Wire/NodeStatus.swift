@@ -255,8 +255,10 @@ public struct NodeStatus: Codable, Hashable, Sendable {
     public enum ClientTrouble: String, Codable, CaseIterable, Sendable {
         /// Clients cannot reach it.
         case cutOff
-        /// Its output has lately reached them late.
+        /// Its output reaches them late.
         case slow
+        /// That was so lately. It tries again by itself.
+        case wasSlow
     }
 
     public var cluster: String

@@ -31,15 +31,20 @@ struct ClientReach {
     /// The lag that more than half of the accounts have.
     private(set) var lag = Lag()
     /// Until when this node leaves its clients to others because of that lag, and how long such a retreat lasts.
-    private var retreat: (endsAt: MonotonicTime, length: MonotonicTime.Span)?
+    private var retreat = (endsAt: MonotonicTime(0), length: MonotonicTime.Span.zero)
+    /// In the first quarter of a retreat, the fault still counts as present. So nodes that are all slow pass a shard
+    /// on ever more rarely.
+    private var slowUntil = MonotonicTime(0)
 
     init(now: MonotonicTime) { startedAt = now }
 
     /// Whether this node must leave the leadership to others.
     var isUnreached: Bool { !missed.isEmpty }
     var missedAccounts: Int { missed.count }
-    /// Whether its output has reached clients late, and the node has not waited long enough to try again.
-    func isSlow(now: MonotonicTime) -> Bool { retreat.map { now < $0.endsAt } ?? false }
+    /// Whether its output reaches clients late, as far as it can know.
+    func isSlow(now: MonotonicTime) -> Bool { now < slowUntil }
+    /// Whether it has been slow, and has not waited long enough to try again.
+    func hasRetreated(now: MonotonicTime) -> Bool { now < retreat.endsAt }
     /// Whether clients have used this node lately.
     var isInUse: Bool { !heard.isEmpty }
 
@@ -47,18 +52,21 @@ struct ClientReach {
     func isUntried(now: MonotonicTime) -> Bool { !hasMetClient && now - startedAt < Self.trial }
 
     /// Call this at every heartbeat. Only clients can show that a fault is over. So the node has to try again, and it
-    /// waits twice as long after each try that has failed.
+    /// waits far longer after each try that has failed.
     ///
     /// - Parameter lags: one for each account, in ascending order.
-    mutating func measure(_ lags: [MonotonicTime.Span], now: MonotonicTime) {
+    mutating func measure(_ lags: [MonotonicTime.Span], leads: Bool, now: MonotonicTime) {
         lag.add(lags.isEmpty ? .zero : lags[(lags.count - 1) / 2], now: now)
-        guard lag.atLeast > Lag.harmless else { return }
-        if lags.count == 1, let missedAt, now - missedAt < Self.loneInterval { return }
-        var length = Self.loneInterval
-        if let retreat, now - retreat.endsAt < Self.longestRetreat {
-            length = now < retreat.endsAt ? retreat.length : min(retreat.length * 2, Self.longestRetreat)
+        guard min(lag.atLeast, lag.current) > Lag.harmless else { return }
+        var length = now - retreat.endsAt < Self.longestRetreat ? retreat.length : .zero
+        if !isSlow(now: now) {
+            if lags.count == 1, let missedAt, now - missedAt < Self.loneInterval { return }
+            if lags.count == 1 { slowUntil = now + Self.loneInterval }
+            if leads { length = min(length * Lag.factor, Self.longestRetreat) }
         }
-        retreat = (now + length, length)
+        length = max(length, Limits.probation)
+        slowUntil = max(slowUntil, now + MonotonicTime.Span(nanoseconds: length.nanoseconds / Lag.factor))
+        retreat = (max(now + length, slowUntil), length)
     }
 
     /// Call this for each connection once a second, and when it ends.
@@ -159,7 +167,7 @@ extension Links {
     }
 
     /// Runs at every heartbeat. An account has the lag of its worst connection.
-    func measureClients(_ undeliveredBytes: (ConnectionID) -> Int) {
+    func measureClients(leads: Bool, _ undeliveredBytes: (ConnectionID) -> Int) {
         var lags: [ParticipantID: MonotonicTime.Span] = [:]
         var hasLag = false
         for client in participants {
@@ -170,7 +178,7 @@ extension Links {
             lags[client.accountID] = max(lags[client.accountID] ?? .zero, client.delivery.lag)
         }
         let wasSlow = clientReach.isSlow(now: now)
-        clientReach.measure(lags.values.sorted(), now: now)
+        clientReach.measure(lags.values.sorted(), leads: leads, now: now)
         guard !wasSlow, clientReach.isSlow(now: now) else { return }
         context.emit(
             .slowToClients,

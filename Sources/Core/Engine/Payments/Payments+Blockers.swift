@@ -10,6 +10,8 @@ extension Payments {
     private static let fullRatio = 0.9
     /// In microseconds. A change of the leader alone can put ledger time ahead by twice `Limits.clockTolerance`.
     private static let aheadTolerance: UInt64 = 2_000_000
+    /// A failover is over after this time: the shard has a leader again, and its subscribers have another replica.
+    private static let longestFailover = MonotonicTime.Span.seconds(2)
 
     /// What blocks a group; empty if this node does not lead it. O(participants + reservations).
     func blockers(of shard: ShardID) -> [Blocker] {
@@ -101,11 +103,11 @@ extension Payments {
 
     // MARK: Availability
 
-    /// Whether this node leads the shard, and has been unable to decide for two seconds.
+    /// Whether this node leads the shard, and has been unable to decide for longer than a failover takes.
     func isStalled(_ shard: ShardID) -> Bool {
         guard let group = replicas.groups[shard], group.isLeader else { return false }
         let time = group.clearing.map { canDecide($0) ? .zero : $0.availability.silence(now: now) } ?? stall(of: group)
-        return time >= .seconds(2)
+        return time >= Self.longestFailover
     }
 
     /// Whether this node leads the shard, and would decide a payment that came now. A slow shard decides too, as long
@@ -133,8 +135,7 @@ extension Payments {
             for (position, other) in shard.group.comparison.others.enumerated() {
                 if links.peer(other.node)?.isAlive == true, !other.summary.standing.handicaps[.behind] {
                     shard.group.comparison.others[position].promptAt = now
-                } else if let promptAt = other.promptAt, now - promptAt < .seconds(2) {
-                    // After this time, its subscribers have left.
+                } else if let promptAt = other.promptAt, now - promptAt < Self.longestFailover {
                     isDelayed = true
                 }
             }

@@ -49,7 +49,6 @@ extension Placement {
         var handicaps = Handicaps()
         handicaps[.notPreferred] = group.wanted.first != me.node
         handicaps[.unwanted] = !group.wanted.contains(me.node)
-        handicaps[.slowToClients] = links.clientReach.isSlow(now: now)
         handicaps[.stalled] = replicas.persists.age(now: now) >= Limits.slowSync
         handicaps[.unreached] = links.clientReach.isUnreached
         handicaps[.diskFull] = replicas.isDiskFull
@@ -71,7 +70,8 @@ extension Placement {
         handicaps[.slow] = hasSlowLinks || replicas.persists.syncTime(now: now) * 2 >= Limits.slowSync
         handicaps[.lacksRuns] = group.clearing?.lacksRuns ?? false
         if !handicaps.faults.isEmpty || !hasLeader { group.probationEndsAt = now + Limits.probation }
-        if links.clientReach.lag.atMost > Lag.harmless { handicaps[.slowToClients] = true }
+        handicaps[.slowToClients] = links.clientReach.isSlow(now: now) || links.clientReach.lag.atMost > Lag.harmless
+        handicaps[.retreated] = links.clientReach.hasRetreated(now: now)
         handicaps[.onTrial] = now < group.trialEndsAt
         handicaps[.probation] = now < group.probationEndsAt || !handicaps.faults.isEmpty
         let pace = mayCampaign ? quorumTime(group, members) { $0.quality.lag.atMost + $0.syncTime } : nil
@@ -110,6 +110,7 @@ extension Placement {
         handicaps[.behind] =
             !group.isReady && group.applied < group.commit && !group.catchUp.keepsUp(applied: group.applied, now: now)
         handicaps[.lacksRuns] = group.isReady && group.clearing?.missingRunRecords ?? 0 > 0
+        handicaps[.slowToClients] = links.clientReach.isSlow(now: now) && links.clientReach.lag.atLeast > Lag.harmless
         handicaps[.wrongClock] = group.raft.hasWrongClock
         group.standing = Standing(handicaps)
         group.raft.defers = !handicaps.faults.isEmpty

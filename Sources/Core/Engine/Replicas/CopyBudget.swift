@@ -18,7 +18,7 @@ final class CopyBudget {
 extension Replicas {
     /// The bytes per second that copies may take now: fewer while the disk is slow or the node is busy.
     var copyRate: UInt64 {
-        let halves: UInt64 = persists.age(now: now) > .milliseconds(100) ? 1 : isBusy ? 2 : 8
+        let halves: UInt64 = persists.age(now: now) > Lag.harmless ? 1 : isBusy ? 2 : 8
         return context.configuration.copyBytesPerSecond * halves / 2
     }
 

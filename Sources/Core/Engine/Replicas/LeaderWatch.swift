@@ -2,6 +2,10 @@ import SuanpanClearingModel
 
 /// Reports the groups that have no leader, or cannot bootstrap.
 final class LeaderWatch: NodePart {
+    /// An election takes a second or two. A group that has no leader for this long is in trouble.
+    static let patience = MonotonicTime.Span.seconds(4)
+    private static let repeatInterval = MonotonicTime.Span.seconds(60)
+
     private let startedAt: MonotonicTime
     private var hasReportedBootstrapWait = false
     /// The last report of `reportLeaderless`, as long as a shard has no leader.
@@ -26,7 +30,7 @@ final class LeaderWatch: NodePart {
     /// Reports once why groups on new disks do not bootstrap. Such a group starts only when all its replicas have
     /// started (RaftReplica+Bootstrap.swift).
     private func reportBootstrapWait(_ all: [Group]) {
-        guard !hasReportedBootstrapWait, now - startedAt >= .seconds(5) else { return }
+        guard !hasReportedBootstrapWait, now - startedAt >= Self.patience else { return }
         let waiting = all.filter { !$0.raft.awaitedForBootstrap.isEmpty }
         guard !waiting.isEmpty else { return }
         hasReportedBootstrapWait = true
@@ -40,13 +44,13 @@ final class LeaderWatch: NodePart {
             ])
     }
 
-    /// Reports shards that have had no leader for 5 s, and the nodes that this node cannot reach. Reports again when
-    /// these shards or nodes change, and every minute.
+    /// Reports shards that have had no leader for `patience`, and the nodes that this node cannot reach. Reports again
+    /// when these shards or nodes change, and every minute.
     private func reportLeaderless(_ all: [Group]) {
         // Shards lose their leaders at slightly different times, and one report names them all. Replicas that have
         // halted or are no members have no leader either, and have their own events.
         let groups = all.filter { group in
-            guard let since = group.leaderlessSince, now - since >= .seconds(2) else { return false }
+            guard let since = group.leaderlessSince, (now - since) * 2 >= Self.patience else { return false }
             return group.raft.halted == nil && group.raft.membership.contains(me)
         }
         guard let first = groups.compactMap(\.leaderlessSince).min() else {
@@ -54,13 +58,13 @@ final class LeaderWatch: NodePart {
             reportedLeaderless = nil
             return
         }
-        guard reportedLeaderless != nil || now - first >= .seconds(5) else { return }
+        guard reportedLeaderless != nil || now - first >= Self.patience else { return }
         let members = Set(groups.flatMap(\.memberNodes))
         let away = links.peers.filter { !$0.isConnected && members.contains($0.node) }
         let shards = groups.map(\.shard)
         let nodes = away.map(\.node)
         if let reportedLeaderless, reportedLeaderless.shards == shards, reportedLeaderless.nodes == nodes,
-            now - reportedLeaderless.at < .seconds(60)
+            now - reportedLeaderless.at < Self.repeatInterval
         {
             return
         }

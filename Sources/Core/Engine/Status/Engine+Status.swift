@@ -7,10 +7,6 @@ extension Engine {
     static let learning = NodeStatus.NotVoting(
         "it is a learner, and is catching up", do: "wait until it has all entries")
 
-    /// How long a replica may be without a leader before it is reported as partitioned. An election takes a second or
-    /// two.
-    private static let electionWait = MonotonicTime.Span.seconds(4)
-
     /// Why this node's replica of a shard is not voting: the others cannot rely on it for their quorum. `nil` = it
     /// votes, or this node has no replica of the shard.
     package func notVoting(_ shard: ShardID) -> NodeStatus.NotVoting? {
@@ -60,7 +56,7 @@ extension Engine {
                 "its disk is an old image", do: "wait for a leader; without a quorum: suanpan admin recover")
         }
         // `leaderlessSince` is up to a second old: the shard may have a leader since then.
-        if !group.raft.leaderIsLive, let since = group.leaderlessSince, now - since >= Self.electionWait {
+        if !group.raft.leaderIsLive, let since = group.leaderlessSince, now - since >= LeaderWatch.patience {
             // Recovering replicas may be the reason: they elect nobody.
             let advice =
                 fence.contains(.noVote)
@@ -130,7 +126,9 @@ extension Engine {
 
     /// Why this node leaves its clients to others; `nil` = it serves them.
     package var clientTrouble: NodeStatus.ClientTrouble? {
-        links.clientReach.isUnreached ? .cutOff : links.clientReach.isSlow(now: now) ? .slow : nil
+        if links.clientReach.isUnreached { return .cutOff }
+        guard links.clientReach.hasRetreated(now: now) else { return nil }
+        return links.clientReach.lag.lasting > Lag.harmless ? .slow : .wasSlow
     }
 
     /// How long the writes of the log wait, if the disk has been slow for a second or more; otherwise `nil`.

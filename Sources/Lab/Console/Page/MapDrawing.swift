@@ -150,7 +150,7 @@ struct MapDrawing {
         if faults.shutsOutClients { return "no clients" }
         if faults.clockMilliseconds != 0 { return "clock skew" }
         if !node.notVoting.isEmpty { return "\(node.notVoting.count) not voting" }
-        if let trouble = node.clientTrouble { return trouble == .slow ? "slow to clients" : "no clients" }
+        if let trouble = node.clientTrouble { return trouble == .cutOff ? "no clients" : "slow to clients" }
         if node.slowSyncMs != nil { return "slow disk" }
         if node.lacksRuns != nil { return "lacks runs" }
         return snapshot.status.isBehind(node) ? "catching up" : nil

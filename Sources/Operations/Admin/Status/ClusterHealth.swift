@@ -231,9 +231,11 @@ extension ClusterStatus {
             if node.state == .slow {
                 reasons.append("node \(node.id) is slow to reach from here, but its peers hear it: check the network")
             }
-            if let trouble = node.clientTrouble {
-                let what = trouble == .cutOff ? "clients cannot reach" : "clients have lately got late replies from"
-                reasons.append("\(what) node \(node.id): check their network")
+            switch node.clientTrouble {
+            case .cutOff: reasons.append("clients cannot reach node \(node.id): check their network")
+            case .slow: reasons.append("clients get late replies from node \(node.id), or none: check their network")
+            case .wasSlow: reasons.append("clients got late replies from node \(node.id), which will try again: wait")
+            case nil: break
             }
             if let wait = node.slowSyncMs {
                 reasons.append("the disk of node \(node.id) is slow, and a write waits \(Int(wait)) ms: check the disk")

@@ -92,7 +92,10 @@ extension World {
         {
             time = time.map { $0 + 2_000_000 + 8 * pace }
         }
-        if time != paymentTimes[shard] { service.excuse(shard) }
+        // A node that falls silent for a moment may cause an election. `MajorityCommits` limits how long that takes.
+        let isElecting = leader(of: shard) == nil && now < stalledAt + ServedDuringFaults.limit
+        let isSlowElection = isElecting && time ?? 0 > ServedDuringFaults.limit
+        if time != paymentTimes[shard] || isSlowElection { service.excuse(shard) }
         paymentTimes[shard] = time
     }
 

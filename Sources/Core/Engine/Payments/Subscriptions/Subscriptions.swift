@@ -172,7 +172,7 @@ final class Subscriptions: NodePart {
         // delay. An ordinary election is shorter than the limit.
         let lag = group.raft.leader.flatMap { links.peer($0.node)?.quality.lag.current } ?? .zero
         return isRecent(group.raft.leaderHeardAt) && lag < CatchUp.limit
-            && group.catchUp.keepsUp(applied: group.applied, now: now) && !links.clientReach.isSlow(now: now)
+            && group.catchUp.keepsUp(applied: group.applied, now: now) && !links.clientReach.hasRetreated(now: now)
     }
 
     /// Runs at every heartbeat.
@@ -183,9 +183,9 @@ final class Subscriptions: NodePart {
                 leave(feed, "this replica does not keep up with a leader: try another one")
             }
         }
-        // A follower with a stalled disk still applies entries, and its heartbeats would keep a bank waiting here. A
-        // leader keeps its feeds, so that one replica serves them even if all disks are slow.
-        guard reading != nil || past?.isReadingOutcomes == true, now - readAt > .seconds(1) else { return }
+        // A follower with a stalled disk still applies entries, and its next heartbeat would keep a bank waiting here.
+        // A leader keeps its feeds, so that one replica serves them even if all disks are slow.
+        guard reading != nil || past?.isReadingOutcomes == true, now - readAt > Self.beat else { return }
         for shard in replicas.groups.clearing where !shard.group.isLeader {
             for feed in shard.feeds.all where feed.state == .behind || feed.state == .reading {
                 leave(feed, "this replica's disk does not respond: try another one")

@@ -5,7 +5,8 @@ import SuanpanWire
 package enum Handicap: UInt8, CaseIterable, Sendable {
     case notPreferred, probation, unwanted
     // The others are faults.
-    case behind, slowToClients, slow, onTrial, lacksRuns, stalled, unreached, diskFull, wrongClock, unreadable, stopping
+    case behind, retreated, slowToClients, slow, onTrial, lacksRuns, stalled
+    case unreached, diskFull, wrongClock, unreadable, stopping
 
     /// For the node's log.
     package var reason: String {
@@ -14,6 +15,7 @@ package enum Handicap: UInt8, CaseIterable, Sendable {
         case .probation: "it has had trouble lately"
         case .unwanted: "its replica moves away"
         case .behind: "it has much to apply"
+        case .retreated: "its replies have lately reached clients late"
         case .slowToClients: "its replies reach clients late"
         case .slow: "its quorum is slow"
         case .onTrial: "its links have not carried a trial load yet"
