@@ -60,6 +60,28 @@ struct RankingTests {
         #expect(shard[0].gaveWay(because: .stalled) == (slowFollowers == 0))
     }
 
+    @Test("a leader whose disk stalls gives way to the follower with the quicker disk", arguments: [1, 2])
+    func quickerDisk(slow: Int) throws {
+        let shard = try Shard()
+        shard.syncs[slow] = 400
+        shard.run(seconds: 2)
+        let term = shard.term
+        shard.syncs[0] = Self.never
+        shard.run(seconds: 5)
+        #expect(shard.leader == 3 - slow && shard.term == term + 1)
+    }
+
+    @Test("a successor with a slow disk meets no rival while it writes its vote", arguments: [1, 2])
+    func slowSuccessor(slow: Int) throws {
+        let shard = try Shard()
+        shard.syncs = [0: Self.never, slow: 1_000]
+        shard.run(seconds: 2.1, paying: false)
+        let term = shard.term
+        shard.scenario.operate(.transferLeadership(shard: shard.id, to: shard.nodes[slow]), shard: shard.id)
+        shard.run(seconds: 2.5, paying: false)
+        #expect(shard.leader == slow && shard.term == term + 1)
+    }
+
     @Test("a leader whose disk stalls stays for half a second, and no longer")
     func stall() throws {
         let shard = try Shard()

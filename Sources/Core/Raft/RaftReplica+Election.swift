@@ -103,7 +103,12 @@ extension RaftReplica {
             if leaderIsLive, leader != message.from, !candidacy.transfer { return false }
             becomeFollower(term: message.term, leader: nil, &effects)
         case .append, .heartbeat, .timeoutNow: becomeFollower(term: message.term, leader: message.from, &effects)
-        default: becomeFollower(term: message.term, leader: nil, &effects)
+        default:
+            // The target of a transfer requests votes only when its own is durable. Until then, this replica keeps
+            // its vote for it, and so supports no rival's pre-vote for the same term.
+            let successor = transfer?.target
+            becomeFollower(term: message.term, leader: nil, &effects)
+            if successor == message.from { vote = successor }
         }
         return true
     }

@@ -30,8 +30,8 @@ extension Placement {
 
     /// Transfers the leadership to the best other voter, even if that one is no better.
     func resign(_ group: Group) {
-        guard let (successor, _) = successor(in: group, of: Handicaps(.stopping), wait: .zero) else { return }
-        transfer(group, to: successor, because: Self.operatorsReason)
+        guard let successor = successor(in: group, of: Handicaps(.stopping), wait: .zero) else { return }
+        transfer(group, to: successor.replica, because: Self.operatorsReason)
     }
 
     func transfer(_ group: Group, to successor: ReplicaID, because reason: String, isUrgent: Bool = false) {
@@ -147,8 +147,7 @@ extension Placement {
         let own = group.standing.handicaps
         if group.raft.isTransferring { return group.lastTransfer.at = now }
         guard now - group.lastTransfer.at >= Self.transferInterval || own > group.lastTransfer.handicaps,
-            let (successor, theirs) = successor(in: group, of: own, wait: wait),
-            let reason = own.subtracting(theirs).gravest
+            let successor = successor(in: group, of: own, wait: wait), let reason = successor.reason
         else { return }
         // A leader without a fault can wait after a transfer that has failed.
         let hasFailedLately =
@@ -163,11 +162,11 @@ extension Placement {
         group.lastTransfer = (now, own)
         if own[.slow] && !own[.stalled] { group.trialEndsAt = now + Limits.probation }
         // The last entries of such a leader may never reach its successor.
-        transfer(group, to: successor, because: reason.reason, isUrgent: wait > .zero || own[.unreadable])
+        transfer(group, to: successor.replica, because: reason.reason, isUrgent: wait > .zero || own[.unreadable])
     }
 
-    /// The best voter among those that are better than a leader with these handicaps, and its own handicaps.
-    private func successor(in group: Group, of leader: Handicaps, wait: Span) -> (ReplicaID, Handicaps)? {
+    /// The best voter among those that are better than a leader with these handicaps.
+    private func successor(in group: Group, of leader: Handicaps, wait: Span) -> Successor? {
         let followers = group.raft.followerStatus
         let better = followers.enumerated().compactMap { position, follower -> Successor? in
             guard follower.maySucceed, let peer = links.peer(follower.replica.node), peer.isAlive,
@@ -182,22 +181,22 @@ extension Placement {
             }
             // Behind a slow link, the follower may not have noticed yet what has slowed this leader down.
             let isCurrent = peer.heartbeat?.echo ?? .zero >= group.slowSince ?? .zero
-            guard let handicaps = standing.betters(leader, wait: isCurrent ? wait : .zero) else { return nil }
+            guard let counted = standing.betters(leader, wait: isCurrent ? wait : .zero) else { return nil }
             return Successor(
-                replica: follower.replica, handicaps: handicaps,
+                replica: follower.replica, handicaps: standing.handicaps, reason: leader.subtracting(counted).gravest,
                 hasClients: peer.heartbeat?.redirected.isEmpty == false,
                 lacksEntries: follower.match < group.commit,
                 turn: (position + Int(group.shard.rawValue)) % followers.count)
         }
-        return better.min { $0.rank(isUrgent: wait > .zero) < $1.rank(isUrgent: wait > .zero) }.map {
-            ($0.replica, $0.handicaps)
-        }
+        return better.min { $0.rank(isUrgent: wait > .zero) < $1.rank(isUrgent: wait > .zero) }
     }
 }
 
 private struct Successor {
     var replica: ReplicaID
     var handicaps: Handicaps
+    /// The gravest handicap of the leader in which this voter is better.
+    var reason: Handicap?
     /// Clients certainly reach a node that keeps sending them to the leader.
     var hasClients: Bool
     var lacksEntries: Bool
