@@ -15,7 +15,6 @@ extension World {
         machine.isGone = false
         machine.isBarred = false
         machine.isIterationScheduled = false
-        machine.nextTick = .max
         machine.work = (0, now)
         machine.lanes = DiskLane.all
         if machine.disk.dropCache(&diskRandom) { checker.powerLost(machine.node) }
@@ -62,6 +61,7 @@ extension World {
         configuration.feedRecords = parameters.feedRecords
         let engine = Engine(configuration: configuration, now: monotonic(machine), wall: wall(machine))
         machine.engine = engine
+        machine.nextTick = .max
         trace.add(.started, at: now, node: machine.position, map.number, "runs as \(replica)")
         if !machine.hasRehearsalDisk { checker.started(replica, engine: engine, disk: machine.disk) }
         engine.start()
