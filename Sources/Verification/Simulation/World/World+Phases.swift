@@ -210,7 +210,6 @@ extension World {
     private func takesUpWork() -> Bool {
         healingStart = now
         newWork = NewWork(shards: parameters.shards)
-        let limit = now + Self.healingTime
         for client in clients where client.role == .payer {
             client.workload.surge = NewWork.surge(parameters, seconds: Self.newWorkSeconds.upperBound)
             client.workload.isPaying = true
@@ -225,7 +224,8 @@ extension World {
         }
         // With tiny sorted runs, the backlog of a burst may keep a disk busy for longer. Meanwhile new payments are
         // shed.
-        if wereRunsBehind { _ = run(until: healingStart + Self.healingTime / 2) { self.newWork.missing.isEmpty } }
+        if wereRunsBehind { _ = run(until: healingStart + Self.healingTime) { self.newWork.missing.isEmpty } }
+        let limit = max(healingStart + Self.healingTime, now + Self.healingTime / 2)
         for client in clients { client.workload.isPaying = false }
         simulatedOperator.isRestoring = false
         cutOffs.end()
