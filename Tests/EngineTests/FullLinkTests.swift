@@ -141,6 +141,23 @@ struct FullLinkTests {
         #expect(late == 0)
     }
 
+    @Test("a new leader commits in one round trip, although its distant follower lacks its last entries")
+    mutating func firstCommit() throws {
+        let (near, far) = (followers[0], followers[1])
+        for node in [leader, near] { cluster.slow(node, to: [far], Pace(milliseconds: 400)) }
+        cluster.run(milliseconds: 5_000)
+        // Only the near follower gets the last entry, and never learns that it is committed.
+        cluster.partitions = [[leader, far].sorted()]
+        cluster.machine(leader).holdsDisk = true
+        cluster.connect(scenario.client, to: leader)
+        _ = scenario.submit(scenario.payment(1, from: 0, to: 1, amount: 1))
+        cluster.run(milliseconds: 20)
+        cluster.kill(leader)
+        try cluster.require(cluster.machine(near).engine?.groupStatuses()[1].part == .leader, within: 10_000)
+        let before = cluster.machine(near).log.count { $0.kind == .shardReady }
+        cluster.expect(cluster.machine(near).log.count { $0.kind == .shardReady } > before, within: 1_000)
+    }
+
     @Test("a distant follower keeps up with many small entries, so it is ready when the quorum needs it")
     func distantFollower() {
         cluster.slow(leader, to: [followers[0]], Pace(milliseconds: 800))

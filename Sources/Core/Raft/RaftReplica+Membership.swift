@@ -49,7 +49,7 @@ extension RaftReplica {
                 followers[position].departing = nil
                 followers[position].departSequence = nil
             } else {
-                followers.append(FollowerProgress(replica: replica, next: log.lastIndex.next, now: now))
+                followers.append(FollowerProgress(replica: replica, next: firstEntry(for: replica), now: now))
             }
         }
         for position in followers.indices where !membership.contains(followers[position].replica) { depart(position) }

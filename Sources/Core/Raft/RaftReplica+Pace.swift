@@ -15,6 +15,8 @@ package struct PeerPace: Hashable, Sendable {
     package var longestSync: MonotonicTime.Span
     /// False while the replica is recovering or halted.
     package var mayVote: Bool
+    /// Where its log has ended lately; `nil` = not known.
+    package var lastIndex: LogIndex?
 
     package init(
         node: NodeID, roundTrip: MonotonicTime.Span = .zero, syncAge: MonotonicTime.Span = .zero,
@@ -40,6 +42,14 @@ extension RaftReplica {
     /// How much longer than usual this replica waits for a message of another one. A full link passes about one
     /// heartbeat in each round trip, so two round trips leave a margin.
     func delay(of replica: ReplicaID) -> MonotonicTime.Span { pace(of: replica).roundTrip * 2 }
+
+    /// The first entry that a new leader sends to a follower. The usual guess is that the follower lacks nothing, and
+    /// costs a round trip if it is wrong. So over a slow link, the leader also sends the uncommitted entries it may lack.
+    func firstEntry(for replica: ReplicaID) -> LogIndex {
+        let pace = pace(of: replica)
+        guard pace.roundTrip >= Self.quickPace, let theirs = pace.lastIndex else { return log.lastIndex.next }
+        return min(max(theirs, commit), log.lastIndex).next
+    }
 
     /// Whether a follower has replied within the shortest election timeout.
     func isResponsive(_ follower: FollowerProgress) -> Bool {

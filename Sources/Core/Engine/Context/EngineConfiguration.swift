@@ -31,6 +31,9 @@ package struct EngineConfiguration: Sendable {
     /// While a leader has this many records in flight, its next entry stays open and grows. Two full entries last for
     /// 250,000 records a second at a round trip of 60 ms.
     var pipelineRecords: Int { 2 * entryRecords }
+    /// What a follower that catches up applies in one loop iteration, for each shard. Its peers must not miss it
+    /// meanwhile. So the simulator's slow processes get a small value.
+    package var replayBytes = 256 << 10
     /// Number of snapshot bytes in one frame.
     package var snapshotChunkBytes = 512 << 10
     /// The maximum size of old entries in one reply to a peer. The first entry may exceed it.

@@ -22,9 +22,6 @@ struct AppliedEntry {
 
 /// Applies committed entries. They come from memory if they are still there, otherwise from the log on disk.
 extension Replicas {
-    /// One loop iteration may apply a read of every shard, and the peers must not miss this node meanwhile.
-    private static let replayBytes = 256 << 10
-
     /// Applies the next committed entry of a group. Returns `nil` when the turn is over.
     func applyNext(_ turn: inout ApplyTurn) -> AppliedEntry? {
         let group = turn.group
@@ -40,7 +37,7 @@ extension Replicas {
         // A leader refuses payments instead. The entries wait in the log, and not as memtables in memory.
         if group.clearing?.areMemtablesBehind == true, !group.isLeader { return nil }
         // A follower that catches up leaves the rest for the next iteration, so that its node goes on responding.
-        guard group.applied < group.commit, group.isLeader || turn.bytes < Self.replayBytes else {
+        guard group.applied < group.commit, group.isLeader || turn.bytes < context.configuration.replayBytes else {
             if let shard = group.clearing { updateRuns(of: shard) }
             return nil
         }
@@ -78,7 +75,8 @@ extension Replicas {
     private func loadCommitted(of group: Group) {
         group.isReading = true
         let logBegins = group.logBegins
-        readLog(group.shard, from: group.applied.next, maxBytes: Self.replayBytes) { [unowned self] entries, failure in
+        readLog(group.shard, from: group.applied.next, maxBytes: context.configuration.replayBytes) {
+            [unowned self] entries, failure in
             // During the read, the replica may have been removed, or its log may have got a new start.
             guard groups.contains(group), group.logBegins == logBegins else { return }
             guard let failure else {

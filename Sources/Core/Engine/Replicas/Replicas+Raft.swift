@@ -167,6 +167,7 @@ extension Replicas {
             for other in group.comparison.others where group.comparison.trusts(other.node) {
                 guard var pace = paces.first(where: { $0.node == other.node }) else { continue }
                 pace.mayVote = other.summary.mayVote
+                pace.lastIndex = max(other.summary.last.index, other.summary.committed.index)
                 group.raft.paces.append(pace)
             }
         }

@@ -27,8 +27,8 @@ struct MajorityCommits: Invariant {
         var mayMove: Bool
         /// Whether a link from that leader to a client is slow.
         var hasSlowClient: Bool
-        /// Whether a link between its replicas has a limited bandwidth.
-        var hasNarrowLink: Bool
+        /// Whether a link between its replicas has a limited bandwidth, or loses many packets.
+        var hasNarrowOrLossyLink: Bool
         /// Whether the disk of one of its voters is slow or stalled.
         var hasSlowDisk: Bool
         /// When a node last fell silent for a moment. Its peers cannot tell that from its death.
@@ -42,8 +42,8 @@ struct MajorityCommits: Invariant {
     /// to write, and its last progress.
     private var watches: [(since: UInt64, idleUntil: UInt64, progressAt: UInt64, last: Sample)?]
 
-    /// The shards whose leader has given way because its links were full. An idle link looks better than a
-    /// full one that is just as narrow, so a shard may move once without a gain (decision record 0068).
+    /// The shards that have moved once without a gain (decision record 0068). An idle link looks better than a full one
+    /// that is just as narrow, and one lossy link may be luckier than another.
     private var moved: Set<ShardID> = []
 
     init(shards: Int) { watches = Array(repeating: nil, count: shards) }
@@ -84,7 +84,7 @@ struct MajorityCommits: Invariant {
         else { return nil }
         // Only a write shows that a disk is slow.
         if sample.hasSlowDisk, now <= watch.idleUntil + sample.limit { return nil }
-        if sample.hasNarrowLink, moved.insert(shard).inserted { return nil }
+        if sample.hasNarrowOrLossyLink, moved.insert(shard).inserted { return nil }
         return "\(majority) has got another leader in term \(sample.committed.term)"
     }
 }

@@ -143,6 +143,7 @@ extension World {
         let leader = machines.first { replica(on: $0).map { $0.role == .leader && $0.term == term } ?? false }
         let shortest = majority.voters.compactMap { replica(on: $0)?.lastIndex }.min() ?? index
         let places = checker.members[shard.position].voters.map { machine($0.node).position }
+        let ways = places.flatMap { from in places.map { network[from, $0] } }
         let movesReplicas = map.wanted(shard) != mapAtRest?.wanted(shard)
         // A leader gives way if clients keep asking its followers for it (`ClientReach`).
         let hasNearClients = clientRoundTrip.map { $0 < 2_000_000 } ?? false
@@ -153,7 +154,9 @@ extension World {
             hasSlowClient: (machines.count..<network.ends).contains { client in
                 leader.map { network[$0.position, client].injected > 0 } ?? false
             },
-            hasNarrowLink: places.contains { from in places.contains { network[from, $0].bandwidth != nil } },
+            hasNarrowOrLossyLink: ways.contains {
+                $0.bandwidth != nil || $0.lossInterval < SimulatedNetwork.Way.usualLossInterval
+            },
             hasSlowDisk: places.contains { machines[$0].logSyncDelay > 0 || machines[$0].diskStalledUntil > now },
             stalledAt: stalledAt)
     }

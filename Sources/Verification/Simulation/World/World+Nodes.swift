@@ -59,6 +59,7 @@ extension World {
         configuration.checkpointLagSegments = parameters.checkpointLagSegments
         configuration.feedWindowBytes = parameters.feedWindow
         configuration.feedRecords = parameters.feedRecords
+        if plan.contains(where: { $0.kind == .busyNodes }) { configuration.replayBytes = 4 << 10 }
         let engine = Engine(configuration: configuration, now: monotonic(machine), wall: wall(machine))
         machine.engine = engine
         machine.nextTick = .max
