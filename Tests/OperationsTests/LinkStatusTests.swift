@@ -96,6 +96,7 @@ struct SlowNodeStatusTests {
     func aNodeThatDoesNotServeClientsIsNotHealthy(trouble: NodeStatus.ClientTrouble) throws {
         let status = try status { if $0.node == 3 { $0.clientTrouble = trouble } }
         #expect(status.health.level == .degraded && status.health.reasons.count == 1 && status.isOperational)
-        #expect(status.health.reasons[0].hasSuffix("node 3: check their network"))
+        #expect(status.health.reasons[0].contains("node 3"))
+        #expect(status.health.reasons[0].hasSuffix(trouble == .wasSlow ? "wait" : "check their network"))
     }
 }

@@ -44,7 +44,7 @@ extension RaftReplica {
     func delay(of replica: ReplicaID) -> MonotonicTime.Span { pace(of: replica).roundTrip * 2 }
 
     /// The first entry that a new leader sends to a follower. The usual guess is that the follower lacks nothing, and
-    /// costs a round trip if it is wrong. So over a slow link, the leader also sends the uncommitted entries it may lack.
+    /// costs a round trip if it is wrong. So over a slow link, the leader begins with what the follower may lack.
     func firstEntry(for replica: ReplicaID) -> LogIndex {
         let pace = pace(of: replica)
         guard pace.roundTrip >= Self.quickPace, let theirs = pace.lastIndex else { return log.lastIndex.next }
