@@ -93,6 +93,7 @@ struct ClientReachTests {
         var returns: [Int] = []
         for second in stride(from: 0, to: 300, by: 4) {
             guard cluster.leader(of: shard) == leader else {
+                for client in clients(1, at: leader) { cluster.close(client) }
                 cluster.run(milliseconds: 4_000)
                 continue
             }
@@ -159,13 +160,16 @@ struct ClientReachTests {
         #expect(sendRequest(late, seconds: 10) == 0 && idle.allSatisfy { $0.connection != nil })
     }
 
-    @Test("returns after ten seconds if its late connections have been idle since")
-    func lateAndThenIdle() {
+    @Test("returns only when a participant has reached it again", arguments: [false, true])
+    func lateAndThenSilent(areClosed: Bool) {
         let late = clients(1, 2, at: leader)
         for client in late { client.isLate = true }
         cluster.expect(cluster.leader(of: shard) != leader)
-        for client in late { client.isLate = false }
-        cluster.expect(cluster.machine(leader).engine?.clientTrouble == nil, within: 15_000)
+        for client in late { if areClosed { cluster.close(client) } else { client.isLate = false } }
+        #expect(!cluster.reaches(cluster.leader(of: shard) == leader, within: 40_000))
+        #expect(cluster.machine(leader).engine?.clientTrouble == .wasSlow)
+        _ = clients(1, at: leader)
+        cluster.expect(cluster.leader(of: shard) == leader, within: 2_000)
     }
 
     @Test("stays if only the bytes that TLS adds to the newest reply are missing")

@@ -163,6 +163,20 @@ struct RankingTests {
         #expect(shard.leader == 0 && shard[0].engine?.slowSync == nil)
     }
 
+    @Test("a shard does not return while its only quorum has a slow disk")
+    func noReturnWithSlowQuorum() throws {
+        let shard = try Shard()
+        shard.scenario.operate(.transferLeadership(shard: shard.id, to: shard.nodes[1]), shard: shard.id)
+        shard.run(seconds: 1)
+        shard.cluster.kill(shard.nodes[2])
+        shard.syncs[1] = 400
+        shard.run(seconds: 20)
+        #expect(shard.leader == 1)
+        shard.syncs = [:]
+        shard.run(seconds: 13)
+        #expect(shard.leader == 0)
+    }
+
     @Test("a city with slow links loses its shards, however many nodes it has", arguments: [4, 5, 6, 7])
     func slowCity(nodes: Int) throws {
         let cluster = try Scenario(nodes: nodes, shards: nodes).cluster

@@ -97,6 +97,6 @@ struct SlowNodeStatusTests {
         let status = try status { if $0.node == 3 { $0.clientTrouble = trouble } }
         #expect(status.health.level == .degraded && status.health.reasons.count == 1 && status.isOperational)
         #expect(status.health.reasons[0].contains("node 3"))
-        #expect(status.health.reasons[0].hasSuffix(trouble == .wasSlow ? "wait" : "check their network"))
+        #expect(status.health.reasons[0].hasSuffix("check their network"))
     }
 }

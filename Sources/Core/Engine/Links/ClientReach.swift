@@ -35,6 +35,8 @@ struct ClientReach {
     /// In the first quarter of a retreat, the fault still counts as present. So nodes that are all slow pass a shard
     /// on ever more rarely.
     private var slowUntil = MonotonicTime(0)
+    /// When the output was last late, until a participant is heard after that. None is, if their network is cut.
+    private var lateAt: MonotonicTime?
 
     init(now: MonotonicTime) { startedAt = now }
 
@@ -43,8 +45,10 @@ struct ClientReach {
     var missedAccounts: Int { missed.count }
     /// Whether its output reaches clients late, as far as it can know.
     func isSlow(now: MonotonicTime) -> Bool { now < slowUntil }
-    /// Whether it has been slow, and has not waited long enough to try again.
-    func hasRetreated(now: MonotonicTime) -> Bool { now < retreat.endsAt }
+    /// Whether it has been slow, and must not try again yet.
+    func hasRetreated(now: MonotonicTime) -> Bool {
+        now < retreat.endsAt || lateAt.map { now - $0 < Self.longestRetreat } ?? false
+    }
     /// Whether clients have used this node lately.
     var isInUse: Bool { !heard.isEmpty }
 
@@ -67,12 +71,14 @@ struct ClientReach {
         length = max(length, Limits.probation)
         slowUntil = max(slowUntil, now + MonotonicTime.Span(nanoseconds: length.nanoseconds / Lag.factor))
         retreat = (max(now + length, slowUntil), length)
+        lateAt = now
     }
 
     /// Call this for each connection once a second, and when it ends.
     mutating func note(_ connection: Connection, now: MonotonicTime) {
         guard case .client = connection.kind else { return }
         hasMetClient = true
+        if connection.accountID != .none, connection.heardAt > lateAt ?? now { lateAt = nil }
         guard now - connection.heardAt < Self.memory else { return }
         heard[connection.accountID] = max(connection.heardAt, heard[connection.accountID] ?? .zero)
     }

@@ -69,12 +69,14 @@ extension Placement {
         // The waits for one disk vary twofold, and a shard must not leave it again at once.
         handicaps[.slow] = hasSlowLinks || replicas.persists.syncTime(now: now) * 2 >= Limits.slowSync
         handicaps[.lacksRuns] = group.clearing?.lacksRuns ?? false
-        if !handicaps.faults.isEmpty || !hasLeader { group.probationEndsAt = now + Limits.probation }
+        let pace = mayCampaign ? quorumTime(group, members) { $0.quality.lag.atMost + $0.syncTime } : nil
+        // With a slow quorum, the election after a transfer would stop the shard for seconds.
+        let hasSlowQuorum = (pace ?? .zero) * 2 >= Limits.slowSync
+        if !handicaps.faults.isEmpty || !hasLeader || hasSlowQuorum { group.probationEndsAt = now + Limits.probation }
         handicaps[.slowToClients] = links.clientReach.isSlow(now: now) || links.clientReach.lag.atMost > Lag.harmless
         handicaps[.retreated] = links.clientReach.hasRetreated(now: now)
         handicaps[.onTrial] = now < group.trialEndsAt
         handicaps[.probation] = now < group.probationEndsAt || !handicaps.faults.isEmpty
-        let pace = mayCampaign ? quorumTime(group, members) { $0.quality.lag.atMost + $0.syncTime } : nil
         group.slowSince = nil
         group.standing = Standing(handicaps, pace: pace.map { max($0, replicas.persists.syncTime(now: now)) })
         group.raft.defers =

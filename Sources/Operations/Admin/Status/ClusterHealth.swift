@@ -234,7 +234,7 @@ extension ClusterStatus {
             switch node.clientTrouble {
             case .cutOff: reasons.append("clients cannot reach node \(node.id): check their network")
             case .slow: reasons.append("clients get late replies from node \(node.id), or none: check their network")
-            case .wasSlow: reasons.append("clients got late replies from node \(node.id), which will try again: wait")
+            case .wasSlow: reasons.append("clients have lately missed node \(node.id): wait, or check their network")
             case nil: break
             }
             if let wait = node.slowSyncMs {
