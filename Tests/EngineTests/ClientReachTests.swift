@@ -160,7 +160,7 @@ struct ClientReachTests {
         #expect(sendRequest(late, seconds: 10) == 0 && idle.allSatisfy { $0.connection != nil })
     }
 
-    @Test("returns only when a participant has reached it again", arguments: [false, true])
+    @Test("returns only when a client has reached it again", arguments: [false, true])
     func lateAndThenSilent(areClosed: Bool) {
         let late = clients(1, 2, at: leader)
         for client in late { client.isLate = true }

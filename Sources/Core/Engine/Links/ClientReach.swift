@@ -35,7 +35,7 @@ struct ClientReach {
     /// In the first quarter of a retreat, the fault still counts as present. So nodes that are all slow pass a shard
     /// on ever more rarely.
     private var slowUntil = MonotonicTime(0)
-    /// When the output was last late, until a participant is heard after that. None is, if their network is cut.
+    /// When the output was last late, until a client is heard after that. None is, if their network is cut.
     private var lateAt: MonotonicTime?
 
     init(now: MonotonicTime) { startedAt = now }
@@ -78,7 +78,7 @@ struct ClientReach {
     mutating func note(_ connection: Connection, now: MonotonicTime) {
         guard case .client = connection.kind else { return }
         hasMetClient = true
-        if connection.accountID != .none, connection.heardAt > lateAt ?? now { lateAt = nil }
+        if connection.heardAt > lateAt ?? now { lateAt = nil }
         guard now - connection.heardAt < Self.memory else { return }
         heard[connection.accountID] = max(connection.heardAt, heard[connection.accountID] ?? .zero)
     }
