@@ -109,6 +109,20 @@ struct RaftPaceTests {
         #expect(campaigns)
     }
 
+    @Test("a voter whose own quorum is idle, but has been slow, waits for the slow election of another candidate")
+    func slowQuorumsBeyondReach() {
+        let group = RaftOperationTests.busy()
+        for node in [1, 2] as [UInt32] { group.crash(replica(node)) }
+        group.act(replica(3)) { raft, _, _ in raft.paces = [PeerPace(node: NodeID(2), longestSync: .seconds(1))] }
+        let candidacy = RaftMessage.Candidacy(lastIndex: group[3].lastIndex, lastTerm: Term(1), transfer: true)
+        group.deliver(
+            RaftMessage(group: group[3].group, from: replica(2), to: replica(3), term: Term(2), body: .vote(candidacy)))
+        group.run(.seconds(2))
+        #expect(group[3].role == .follower && group[3].term == Term(2))
+        group.run(.seconds(2))
+        #expect(group[3].role == .preCandidate)
+    }
+
     @Test("a replica that refuses an older log does not wait for the end of that slow election")
     func olderCandidate() {
         let slow = SlowGroup(RaftOperationTests.busy())
