@@ -32,10 +32,11 @@ struct ClientReach {
     private(set) var lag = Lag()
     /// Until when this node leaves its clients to others because of that lag, and how long such a retreat lasts.
     private var retreat = (endsAt: MonotonicTime(0), length: MonotonicTime.Span.zero)
-    /// In the first quarter of a retreat, the fault still counts as present. So nodes that are all slow pass a shard
-    /// on ever more rarely.
+    /// Until when the lag counts as present: for the first quarter of a retreat, or for `loneInterval` if this node has
+    /// only one account. So nodes that are all slow pass a shard on ever more rarely.
     private var slowUntil = MonotonicTime(0)
-    /// When the output was last late, until a client is heard after that. None is, if their network is cut.
+    /// When the output was last late; `nil` once a client has been heard since. A node whose clients are cut off has no
+    /// late output any more, so only this keeps it from leading again.
     private var lateAt: MonotonicTime?
 
     init(now: MonotonicTime) { startedAt = now }
@@ -58,7 +59,9 @@ struct ClientReach {
     /// Call this at every heartbeat. Only clients can show that a fault is over. So the node has to try again, and it
     /// waits far longer after each try that has failed.
     ///
-    /// - Parameter lags: one for each account, in ascending order.
+    /// - Parameters:
+    ///   - lags: one for each account, in ascending order.
+    ///   - leads: whether this node leads a group. Only then is a new lag a try that has failed.
     mutating func measure(_ lags: [MonotonicTime.Span], leads: Bool, now: MonotonicTime) {
         lag.add(lags.isEmpty ? .zero : lags[(lags.count - 1) / 2], now: now)
         guard min(lag.atLeast, lag.current) > Lag.harmless else { return }
