@@ -10,10 +10,10 @@ struct GoodHistoryTests {
     /// Nobody subscribes here, no window is cut off, no money is given back, no payment resumed, no stranger
     /// answers, no two operators share a row, and no quorum is lost. Only a world judges the service.
     private static let unused = [
-        "ServedDuringFaults", "NotifiedPayments", "EqualReports", "NetPositions", "ClosedWindows", "PrefundedOnly",
-        "SettledOnce", "MoneyAtCentralBank", "OnlyPartiesLearn", "IdentifiersStay", "BlocksHold", "EqualSortedRuns",
-        "KeptEntries", "OneHistory", "RecoveryMakesNoMoney", "NoLostUpdate", "RecalledByPayer",
-        "RefundsWithinPayment", "PaidOnce", "BillPaidOnce",
+        "ServedDuringFaults", "MajorityCommits", "ShortQueues", "NotifiedPayments", "EqualReports", "NetPositions",
+        "ClosedWindows", "PrefundedOnly", "SettledOnce", "MoneyAtCentralBank", "OnlyPartiesLearn", "IdentifiersStay",
+        "BlocksHold", "EqualSortedRuns", "KeptEntries", "OneHistory", "RecoveryMakesNoMoney", "NoLostUpdate",
+        "SuccessorCanWin", "RecalledByPayer", "RefundsWithinPayment", "PaidOnce", "BillPaidOnce",
     ]
 
     private func expectValid(
