@@ -113,7 +113,7 @@ struct MeasurementTests {
         defer { try? cluster.stop() }
         var configuration = try Self.bureau(cluster, .rate(2_000, seconds: 1))
         let accepted = Mutex<[UInt64]>([])
-        configuration.shardFigures = { counts, _ in accepted.withLock { $0 = counts } }
+        configuration.shardFigures = { counts, _, _ in accepted.withLock { $0 = counts } }
         let slow = Atomic<UInt64>(0)
         configuration.interval = { interval in slow.add(interval.slow, ordering: .relaxed) }
         configuration.intervalSeconds = 0.3

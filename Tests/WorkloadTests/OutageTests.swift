@@ -68,3 +68,25 @@ struct OutageTests {
         #expect(Availability(served: 7).text == "100%" && Availability().text == "-")
     }
 }
+
+struct DecisionMeterTests {
+    @Test func keepsEveryChangeOfTheNodeAndTheLongestOtherGap() {
+        var meter = DecisionMeter(shards: 2)
+        func decided(by node: NodeID, due: UInt64, at time: UInt64) {
+            meter.decided(in: 1, by: node, due: due * 1_000_000, at: time * 1_000_000)
+        }
+        decided(by: 1, due: 999, at: 1_000)
+        _ = meter.take(origin: 0)
+        // The reply at 1,050 ms was on its way, and the one before it was for a later payment.
+        for (due, time): (UInt64, UInt64) in [(1_001, 1_002), (1_004, 1_040), (1_003, 1_050)] {
+            decided(by: 1, due: due, at: time)
+        }
+        decided(by: 2, due: 1_005, at: 1_051)
+        #expect(
+            meter.take(origin: 1_000_000_000) == [
+                DecisionGap(shard: 1, before: 1, after: 2, workedAt: 0.004, begin: 0.05, end: 0.051),
+                DecisionGap(shard: 1, before: 1, after: 1, workedAt: 0.001, begin: 0.002, end: 0.04),
+            ])
+        #expect(meter.take(origin: 0) == [])
+    }
+}

@@ -135,8 +135,11 @@ extension ClientCore {
         }
         replied(slot, by: connection, now, &out)
         measure(slot, decisions, now)
+        let decider = nodes[connections[connection].node].site.id
         for record in 0..<decisions.count {
-            out.completions.append(slab.completion(index, record, RecordResult(decisions[record])))
+            var completion = slab.completion(index, record, RecordResult(decisions[record]))
+            completion.decider = decider
+            out.completions.append(completion)
         }
         release(slot)
     }

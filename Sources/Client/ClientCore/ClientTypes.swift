@@ -78,6 +78,8 @@ package struct Completion: Hashable, Sendable {
     package var token: UInt64
     /// The record's position in that `submit`.
     package var position: UInt32
+    /// The node that has sent the result, if this is a decision. Otherwise zero.
+    package var decider = NodeID.zero
     package var id: TransactionID
     package var result: RecordResult
 

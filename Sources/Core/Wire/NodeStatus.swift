@@ -26,6 +26,8 @@ public struct NodeStatus: Codable, Hashable, Sendable {
         /// For a leader: the shard's failover time when this node became its leader. It counts from the last
         /// message of the leader before. `nil` = there was no leader before, or this node does not lead.
         public var failoverMs: Double?
+        /// The last transfer of leadership that this replica has begun; `nil` = none since the node started.
+        public var handOver: HandOver?
         /// For a leader: what blocks clearing or settlement. `nil` = nothing, or this node does not lead.
         public var blockers: [Blocker]?
         /// True if this replica does not keep up with applying what its leader commits; otherwise `nil`.
@@ -55,6 +57,20 @@ public struct NodeStatus: Codable, Hashable, Sendable {
                     node: $0.replica.node.rawValue, incarnation: $0.replica.incarnation.rawValue, part: "\($0.part)",
                     match: $0.match.rawValue)
             }
+        }
+    }
+
+    /// A leader's attempt to transfer its leadership to another replica.
+    public struct HandOver: Codable, Hashable, Sendable {
+        /// The term in which it led.
+        public var term: UInt64
+        /// True if nothing was wrong with the leader: the cluster map prefers another node, or an operator has moved
+        /// the leadership or stopped the node. False if it gave way, for example because its disk was slow.
+        public var isPlanned: Bool
+
+        public init(term: Term, isPlanned: Bool) {
+            self.term = term.rawValue
+            self.isPlanned = isPlanned
         }
     }
 

@@ -66,8 +66,8 @@ package struct LoadConfiguration: Sendable {
     /// Called when the measurement begins, and when it is over.
     package var phase: @Sendable (LoadPhase) -> Void = { _ in }
     /// Called at the end of every interval after the warm-up, with the payments that each shard has accepted so far, by
-    /// its number, and with the outages of `OutageMeter.take`.
-    package var shardFigures: @Sendable (_ accepted: [UInt64], _ outages: [Outage]) -> Void = { _, _ in }
+    /// its number, and with the results of `OutageMeter.take` and `DecisionMeter.take`.
+    package var shardFigures: @Sendable (_ accepted: [UInt64], [Outage], [DecisionGap]) -> Void = { _, _, _ in }
     package var excuses = Excuses()
     /// Called at the end of every interval: the payments that took longer than this are its `LoadInterval.slow`.
     package var slowMs: @Sendable () -> Double = { .infinity }

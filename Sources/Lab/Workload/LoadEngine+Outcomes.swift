@@ -61,7 +61,10 @@ extension LoadEngine {
             }
             let shard: ShardID
             switch completion.result {
-            case .decided(let decision): shard = decision.shard
+            case .decided(let decision):
+                shard = decision.shard
+                tally.statistics.service.decisions.decided(
+                    in: Int(shard.rawValue), by: completion.decider, due: intended, at: elapsed)
             default: shard = configuration.topology.slots.route(completion.id)
             }
             var payment = OpenPayment(intended: intended)

@@ -26,7 +26,8 @@ extension LoadEngine {
         bankResponses = 0
         interval.reason = reasons.joined(separator: ", ")
         let outages = tally.statistics.service.takeOutages(at: (now - start).nanoseconds)
-        if isWarm { configuration.shardFigures(tally.statistics.acceptedByShard, outages) }
+        let gaps = tally.statistics.service.takeGaps()
+        if isWarm { configuration.shardFigures(tally.statistics.acceptedByShard, outages, gaps) }
         configuration.interval(interval)
         // After a wait, the last interval has the replies that the user has waited for. It may be very short. Its rates
         // would then be much higher than its counts.

@@ -4,6 +4,7 @@ import SuanpanClearingModel
 /// Measures what the payers of a load feel: availability and outages. Times are in nanoseconds from its start.
 struct ServiceMeter {
     var outages: OutageMeter
+    var decisions: DecisionMeter
     private(set) var availability = Availability()
     private(set) var excuses = Excuses.State()
     /// For each shard, the last moment at which faults had taken its quorum.
@@ -16,6 +17,7 @@ struct ServiceMeter {
 
     init(shards: Int) {
         outages = OutageMeter(shards: shards)
+        decisions = DecisionMeter(shards: shards)
         lackedQuorumAt = Array(repeating: 0, count: shards)
     }
 
@@ -59,6 +61,9 @@ struct ServiceMeter {
         longestOutage = taken.map(\.seconds).reduce(longestOutage, max)
         return taken
     }
+
+    /// See `DecisionMeter.take`.
+    mutating func takeGaps() -> [DecisionGap] { decisions.take(origin: outages.measured.lowerBound) }
 
     /// - Parameter open: the payments that had no outcome when somebody ended the wait for them.
     func write(to result: inout LoadResult, open: Int) {

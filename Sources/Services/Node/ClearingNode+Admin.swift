@@ -56,6 +56,7 @@ extension ClearingNode {
             status.shards[index].clusterVersion = engine.clusterVersion(of: shard)
             status.shards[index].windows = engine.windowStatus(of: shard)
             status.shards[index].failoverMs = engine.failoverTime(of: shard)?.milliseconds
+            status.shards[index].handOver = engine.handOver(of: shard)
             status.shards[index].runningHash = engine.runningHash(of: shard).map { String($0, radix: 16) }
             if !engine.isInSync(shard) { status.shards[index].isCatchingUp = true }
             if engine.isStalled(shard) { status.shards[index].isStalled = true }

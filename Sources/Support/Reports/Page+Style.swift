@@ -98,7 +98,7 @@ extension Page {
         .key.still::before { background: repeating-linear-gradient(90deg, var(--colour) 0 3px, transparent 3px 5px) }
 
         .row { display: grid; gap: 0 .9em; padding: 7px 0; border-top: 1px solid var(--grid); font-size: 13px;
-          grid-template-columns: 12px 1.6em minmax(0, 1fr) repeat(5, 5.6em) }
+          grid-template-columns: 12px 1.6em minmax(0, 1fr) repeat(6, 4.7em) }
         .row > :nth-child(n + 3) { text-align: right }
         .row::before { content: '' }
         .head { border: 0; align-items: end; color: var(--soft); line-height: 1.25 }

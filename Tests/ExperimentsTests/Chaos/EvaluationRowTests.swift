@@ -76,10 +76,15 @@ struct EvaluationRowTests {
         #expect(!failed.isInjected && failed.outages.isEmpty && failed.recoveryTime == nil)
     }
 
-    @Test("an outage belongs to the fault or the healing that it overlaps, and each shard's longest one counts")
+    @Test("an outage belongs to the fault that began or ended before it, and each shard's longest one counts")
     func outages() {
-        let times: [(UInt16, Double, Double)] = [(1, 1, 4), (1, 4.99, 5.06), (2, 5, 5.02), (2, 7.4, 8.3), (3, 7.6, 9)]
-        #expect(row { $0.outages = times.map { .init(shard: ShardID($0), begin: $1, end: $2) } }.outages == [70, 900])
+        let times: [(UInt16, Double, Double)] = [
+            (1, 1, 4), (1, 4.995, 5.065), (2, 5, 5.02), (2, 7.4, 8.3), (3, 7.6, 9),
+        ]
+        #expect(
+            row { $0.outages = times.map { .init(shard: ShardID($0), begin: $1, end: $2) } }.outages == [
+                70, 900, 1_400,
+            ])
     }
 
     @Test("a wait that is usual in the baseline is no outage, unless it is long")

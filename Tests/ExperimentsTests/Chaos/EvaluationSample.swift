@@ -50,6 +50,18 @@ enum EvaluationSample {
         }
     }
 
+    /// Node 3 has led shards 1, 2, 3 … until a fault, and their failovers have taken so many milliseconds.
+    static func loseLeaders(_ run: inout RunRecord, _ milliseconds: [Double], at begin: Double = 5) {
+        run.leaderships = zip(1..., milliseconds).map { shard, length in
+            var term = Leadership(
+                shard: ShardID(UInt16(shard)), term: 1, leader: 3, replicas: [1, 2, 3], firstSeen: 0,
+                lastSeen: begin - 0.1)
+            (term.missedAt, term.succeededAt) = (begin + 0.1, begin + length / 1_000)
+            return term
+        }
+        (run.acceptedByShard, run.load.seconds) = ([0] + milliseconds.map { _ in 25_000 }, 15)
+    }
+
     /// Evaluates a run with one fault after a change.
     static func evaluated(_ change: (inout RunRecord) -> Void = { _ in }) -> Evaluation {
         var run = run([fault()])

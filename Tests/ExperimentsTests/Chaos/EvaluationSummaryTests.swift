@@ -17,11 +17,12 @@ struct EvaluationSummaryTests {
         return summary
     }
 
-    /// A summary of runs with one kill each, and these outages in milliseconds.
+    /// A summary of runs with one kill each, and these outages and failover times in milliseconds.
     private func summary(outages: [[Double]]) -> ChaosSummary {
         var rest = outages
         return summary(outages.map { _ in EvaluationSample.fault() }) {
-            $0.outages = EvaluationSample.outages(rest.removeFirst())
+            $0.outages = EvaluationSample.outages(rest[0])
+            EvaluationSample.loseLeaders(&$0, rest.removeFirst())
         }
     }
 
@@ -46,7 +47,7 @@ struct EvaluationSummaryTests {
     @Test("a p99 needs 300 faults")
     func tails() {
         let outages = (1...300).map { [Double($0)] }
-        #expect(summary(outages: outages).text.contains("kill: 99% of the outages took at most 297 ms."))
+        #expect(summary(outages: outages).text.contains("kill: 99% of the failovers took at most 297 ms."))
         #expect(!summary(outages: outages.dropLast()).text.contains("99% of"))
     }
 

@@ -10,6 +10,8 @@ struct EvaluationTextTests {
             EvaluationSample.fault(), EvaluationSample.fault(2, .clock, at: 9),
         ])
         run.outages = EvaluationSample.outages([41, 66, 41, 41]) + EvaluationSample.outages([15], at: 13)
+        EvaluationSample.loseLeaders(&run, [38, 64, 39, 40])
+        run.outages += EvaluationSample.outages([12], at: 2)
         run.scenario.seed = 7
         run.faults[0].text = "kill of node 3, which led 4"
         run.faults[1].text = "clock of node 2 by +3 s"
@@ -25,17 +27,21 @@ struct EvaluationTextTests {
             Evaluation(Self.run).text(in: "RUN") == """
                 leader-lost · seed 7 · 6 nodes in 3 cities, 12 shards · 20,000 TPS for 15 s
 
-                                                stopped  median  longest  recovery      late
-                #  fault                         shards  outage   outage      time  payments
-                1  kill of node 3, which led 4        4   41 ms    66 ms     0.3 s     2,910
-                2  clock of node 2 by +3 s            0       -        -       0 s         0
+                                               lost  failover  longest  catch  recovery
+                #  fault                    leaders      time   outage     up      time   late
+                1  kill of node 3, which          4     64 ms    66 ms  0.5 s     0.3 s  2,910
+                   led 4
+                2  clock of node 2 by +3 s        -         -    15 ms  0.5 s       0 s      0
+                     outage: shard 1, 2 s after the fault ended
 
                 payments      300,000 sent: 299,990 accepted, 10 rejected, 0 unknown
                               12 of them were in doubt at first, and were queried again
                 availability  100%
                 latency       p50 3 ms, p99 8 ms
-                outage        66 ms with fault 1: shard 2, from 5 s
-                              15 ms without a fault: shard 1, from 13 s
+                failover      4 lost leaders: median 40 ms, longest 64 ms
+                              resolution 1 ms, the time between two payments of a shard
+                outage        66 ms after fault 1: shard 2, from 5 s
+                              12 ms without a fault: shard 1, from 2 s
                               waits under 10 ms may be usual here, and left out
                 audit         300,000 acknowledged: 0 lost, 0 duplicated, ledger balanced
                 checked       10 rejections
@@ -113,7 +119,7 @@ struct EvaluationTextTests {
         junit.add(Evaluation(run), named: "a<b & \"c\"")
         junit.add(EvaluationSample.evaluated(), named: "second")
         let name = "a&lt;b &amp; &quot;c&quot;"
-        let missed = "fault 1 stopped a shard for 0.066 s; the limit is 0.050 s"
+        let missed = "fault 1 stopped shard 2 for 0.066 s; the limit is 0.050 s"
         let unseen = "fault 2 left no evidence"
         #expect(
             junit.xml == """

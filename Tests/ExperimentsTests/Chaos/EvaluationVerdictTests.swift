@@ -82,14 +82,14 @@ struct EvaluationVerdictTests {
         #expect(missed.verdict == .failed)
         #expect(
             missed.reasons == [
-                "fault 1 stopped a shard for 0.040 s; the limit is 0.039 s",
+                "fault 1 stopped shard 1 for 0.040 s; the limit is 0.039 s",
                 "fault 1 degraded latency for 0.300 s; the limit is 0.200 s",
             ])
         let silent = self.evaluated {
             $0.outages = EvaluationSample.outages([nil])
             $0.scenario.limits[.kill] = Scenario.Limit(outage: 60)
         }
-        #expect(silent.reasons == ["fault 1 stopped a shard until the load ended; the limit is 60.000 s"])
+        #expect(silent.reasons == ["fault 1 stopped shard 1 until the load ended; the limit is 60.000 s"])
         // After Ctrl-C, no shard had the time to recover.
         let interrupted = self.evaluated {
             $0.outages = EvaluationSample.outages([nil])

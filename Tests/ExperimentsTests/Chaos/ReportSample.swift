@@ -53,7 +53,8 @@ struct ReportSample {
         let end = begin + distance * 0.4
         let node = number % nodes
         let victim = UInt32(node + 1)
-        let kind = Fault.Kind.allCases[number % Fault.Kind.allCases.count]
+        let kinds = Fault.Kind.allCases.filter { $0.part != .participant }
+        let kind = kinds[number % kinds.count]
         var fault = RunRecord.Fault(
             number: number + 1, kind: kind, text: "\(kind.rawValue) of node \(victim)\(outside)",
             mechanism: "signal\(outside)", nodes: [NodeID(victim)], begin: begin)

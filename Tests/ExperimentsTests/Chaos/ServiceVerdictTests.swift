@@ -39,7 +39,7 @@ struct ServiceVerdictTests {
         #expect(
             expected == [
                 "availability 90% (1 without an outcome); the limit is 95%",
-                "fault 1 stopped a shard for 6.000 s; the limit is 2.000 s", "p99 5.900 s; the limit is 1.000 s",
+                "fault 1 stopped shard 2 for 6.000 s; the limit is 2.000 s", "p99 5.900 s; the limit is 1.000 s",
             ])
     }
 
@@ -59,7 +59,7 @@ struct ServiceVerdictTests {
     @Test func payeesWaitWhileAllPayersAreServed() {
         #expect(failures { $0.payeeWaits = payeeWaits(of: 10) } == [])
         #expect(
-            failures { ($0.payeeWaits, $0.ignoresTimes) = (payeeWaits(of: 30), true) } == [
+            failures { ($0.payeeWaits, $0.unlimited) = (payeeWaits(of: 30), .builtIn) } == [
                 "credits from shard 2 waited for 30.0 s; the limit is 10.0 s",
                 "shard 2 closed no window for 30.0 s; the limit is 10.0 s",
             ])
@@ -108,6 +108,13 @@ struct ServiceVerdictTests {
         #expect(
             collapse { for tenth in 118..<132 { $0.tenths[tenth].p99Ms = 1_500 } }
                 == ["collapse: 5 s after the last healing, p99 was 1.500 s; the limit is 1 s"])
+        for (unlimited, count) in [(RunRecord.Unlimited.defaults, 1), (.builtIn, 0)] {
+            let slow = collapse {
+                for tenth in 118..<132 { $0.tenths[tenth].p99Ms = 1_500 }
+                $0.unlimited = unlimited
+            }
+            #expect(slow.count == count)
+        }
     }
 
     @Test func theBenchmarkFailsToo() {
@@ -119,7 +126,7 @@ struct ServiceVerdictTests {
         #expect(BenchText.report([run]).contains("not served: 11,877 without an outcome"))
     }
 
-    @Test(arguments: [(500.0, [String]()), (501.0, ["fault 1 stopped a shard for 0.501 s; the limit is 0.500 s"])])
+    @Test(arguments: [(500.0, [String]()), (501.0, ["fault 1 stopped shard 1 for 0.501 s; the limit is 0.500 s"])])
     func theBenchmarkLimitsAFailover(milliseconds: Double, expected: [String]) {
         let found = failures {
             $0.scenario = CaseTests.named("failover")
@@ -131,6 +138,9 @@ struct ServiceVerdictTests {
     @Test func anOutageNeedsNoFault() {
         #expect(
             failures { $0.outages += EvaluationSample.outages([5_100], at: 8) }
+                == ["fault 1 stopped shard 1 for 5.100 s, 1 s after the fault ended; the limit is 5.000 s"])
+        #expect(
+            failures { ($0.faults, $0.outages) = ([], EvaluationSample.outages([5_100], at: 8)) }
                 == ["without any fault, shard 1 stopped for 5.100 s; the limit is 5.000 s"])
     }
 
@@ -142,7 +152,10 @@ struct ServiceVerdictTests {
                 change(&$0)
             }.count
         }
-        #expect(count { _ in } == 3 && count { $0.ignoresTimes = true } == 1)
+        #expect(count { _ in } == 3 && count { $0.unlimited = .defaults } == 1)
+        // What the user has written holds even with --unlimited.
+        #expect(count { ($0.unlimited, $0.scenario.limits[.kill]) = (.defaults, .init(outage: 1)) } == 2)
+        #expect(count { ($0.unlimited, $0.scenario.longestP99) = (.defaults, 1) } == 2)
         #expect(count { $0.scenario.load.isOverload = true } == 0 && count { $0.scenario.load.rate = nil } == 0)
         #expect(count { ($0.scenario.load.isOverload, $0.scenario.longestP99) = (true, 1) } == 1)
         #expect(count { $0.scenario.leastAvailability = 50 } == 2)

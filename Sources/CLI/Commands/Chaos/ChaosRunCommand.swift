@@ -43,7 +43,8 @@ struct ChaosRunCommand: AsyncParsableCommand {
     @OptionGroup var draw: DrawOptions
     @Option(help: "Inject only the faults with these numbers, as in 1,4.") var only: String?
     @Option(help: "Leave out the faults with these numbers, as in 3.") var without: String?
-    @Flag(help: "Set no limit on outages, p99 and recovery times.") var unlimited = false
+    @Flag(help: "Drop the limits on outages, p99 and recovery times, except for those in your own file.")
+    var unlimited = false
     @Option(in: 1...10_000, help: "The number of runs, each with the next seed, and with a folder of its own in --out.")
     var count: Int?
     @Option(help: "A new directory for the results. Default: chaos/DATE-TIME-NAME", completion: .directory)
@@ -121,7 +122,7 @@ struct ChaosRunCommand: AsyncParsableCommand {
             ? try await ChaosRun(scenario, program: program, in: directory, elsewhere: location.workspace)
             : try ChaosRun(scenario, program: program, in: directory)
         run.log = log
-        run.ignoresTimes = unlimited
+        if unlimited { run.unlimited = Scenario.builtIn.contains { $0.name == file } ? .builtIn : .defaults }
         // The data of many clusters would fill the disk. Only a failure is worth that.
         if count != nil { run.keeps = [.failed] }
         if keep { run.keeps = Set(Verdict.allCases) }
@@ -140,6 +141,7 @@ struct ChaosRunCommand: AsyncParsableCommand {
         var scenario: Scenario
         if let builtIn = Scenario.builtIn.first(where: { $0.name == file }) {
             scenario = builtIn
+            if unlimited { (scenario.limits, scenario.longestP99, scenario.longestCreditDelay) = ([:], nil, nil) }
             // Such a scenario tests a program, so any cluster will do.
             if builtIn.load.isIdle, location.dir != nil, !isElsewhere {
                 scenario.cluster = nil

@@ -16,21 +16,16 @@ package enum DemoFindings {
 
     package static func failover(_ run: RunRecord) -> [String] {
         guard let fault = run.faults.first, let node = run.nodes.first(where: { fault.nodes.contains($0.id) }),
-            let end = fault.end, let caughtUp = fault.caughtUp
+            let end = fault.end, let row = Evaluation(run).rows.first, let catchUp = row.catchUpTime, catchUp.isFinite
         else { return ["no city lost power and came back"] }
+        let failover = row.longestFailover.map {
+            $0.isFinite ? "failover in \(Readable.milliseconds($0))" : "a shard has stopped"
+        }
         return [
-            "\(node.city) had no power for \(Readable.seconds(end - fault.begin)): \(failoverTime(fault, run))",
-            "it was in sync again \(Readable.seconds(caughtUp - end)) after its restart",
+            "\(node.city) had no power for \(Readable.seconds(end - fault.begin)): \(failover ?? "it led no shard")",
+            "it was in sync again \(Readable.seconds(catchUp)) after its restart",
             "availability \(run.load.availability.text)",
         ]
-    }
-
-    /// The longest outage of a shard, from the power cut until the node was in sync again.
-    private static func failoverTime(_ fault: RunRecord.Fault, _ run: RunRecord) -> String {
-        let outages = run.outages.filter(fault.owns)
-        guard outages.allSatisfy(\.isOver) else { return "a shard has stopped" }
-        return outages.map(\.seconds).max().map { "outage \(Readable.milliseconds($0 * 1_000))" }
-            ?? "outage under \(Readable.milliseconds(run.outageResolution * 1_000))"
     }
 
     package static func surge(_ load: LoadResult, peak: Int) -> [String] {

@@ -1,5 +1,6 @@
 import SuanpanClearingModel
 import SuanpanRaft
+import SuanpanWire
 
 /// The one ranking of leaders (docs/internals/failover.md). Every replica finds its own handicaps, and tells its peers.
 /// A leader hands over to the voter with the mildest ones, if they are milder than its own.
@@ -9,7 +10,6 @@ extension Placement {
     /// A transfer holds up payments for a moment. So a leader tries again only after this time, and a node returns at
     /// most one shard in this time to its preferred leader.
     private static let transferInterval = Span.seconds(1)
-    static let operatorsReason = "an operator has asked for it"
 
     /// Runs at every heartbeat, and at once when the node stops or its disk is full.
     func rankLeaders() {
@@ -31,14 +31,18 @@ extension Placement {
     /// Transfers the leadership to the best other voter, even if that one is no better.
     func resign(_ group: Group) {
         guard let successor = successor(in: group, of: Handicaps(.stopping), wait: .zero) else { return }
-        transfer(group, to: successor.replica, because: Self.operatorsReason)
+        transfer(group, to: successor.replica, because: nil)
     }
 
-    func transfer(_ group: Group, to successor: ReplicaID, because reason: String, isUrgent: Bool = false) {
+    /// - Parameter handicap: why this replica gives way; `nil` = an operator has asked for it.
+    func transfer(_ group: Group, to successor: ReplicaID, because handicap: Handicap?, isUrgent: Bool = false) {
         let start = replicas.raft(of: group) {
             $0.transferLeadership(to: successor, isUrgent: isUrgent, now: now, &$1)
         }
         guard case .started = start else { return }
+        let isPlanned = handicap.map { $0 == .stopping || Handicaps($0).faults.isEmpty } ?? true
+        group.handOver = NodeStatus.HandOver(term: group.raft.term, isPlanned: isPlanned)
+        let reason = handicap?.reason ?? "an operator has asked for it"
         context.emit(.leadershipTransfer, of: group.shard, ["to": "\(successor.node)", "reason": reason])
     }
 
@@ -164,7 +168,7 @@ extension Placement {
         group.lastTransfer = (now, own)
         if own[.slow] && !own[.stalled] { group.trialEndsAt = now + Limits.probation }
         // The last entries of such a leader may never reach its successor.
-        transfer(group, to: successor.replica, because: reason.reason, isUrgent: wait > .zero || own[.unreadable])
+        transfer(group, to: successor.replica, because: reason, isUrgent: wait > .zero || own[.unreadable])
     }
 
     /// The best voter among those that are better than a leader with these handicaps.

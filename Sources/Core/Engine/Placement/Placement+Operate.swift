@@ -34,7 +34,7 @@ extension Placement {
         if let node, target == nil {
             return OperateReply(.unknownNode, message: "node \(node) is no voter of shard \(group.shard)")
         }
-        if let target { transfer(group, to: target, because: Self.operatorsReason) } else { resign(group) }
+        if let target { transfer(group, to: target, because: nil) } else { resign(group) }
         return OperateReply(.started)
     }
 }

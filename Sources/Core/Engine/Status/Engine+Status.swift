@@ -106,6 +106,9 @@ extension Engine {
         replicas.groups[shard].flatMap { $0.isReady ? $0.failoverTime : nil }
     }
 
+    /// The last transfer of a shard's leadership that this node has begun since it started.
+    package func handOver(of shard: ShardID) -> NodeStatus.HandOver? { replicas.groups[shard]?.handOver }
+
     /// By how many microseconds this node's wall clock is ahead of the median of its voters' clocks. If the shards that
     /// this node leads give different results, the result that is furthest from 0 counts. `nil` = this node leads no
     /// shard, or does not know the clocks yet.

@@ -27,8 +27,7 @@ package struct ChaosRun: Sendable {
     package var keeps = Set(Verdict.allCases).subtracting([.valid])
     /// Gets a line for every second, and for every fault that begins or ends.
     package var log: Testbed.Log = { _ in }
-    /// See `RunRecord.ignoresTimes`.
-    package var ignoresTimes = false
+    package var unlimited: RunRecord.Unlimited?
     private let scenario: Scenario
     private let program: [String]
     private var remark: String?
@@ -101,7 +100,7 @@ package struct ChaosRun: Sendable {
         do {
             if !scenario.load.isIdle { log(LoadInterval.heading) }
             var record = try await experiment.run()
-            record.ignoresTimes = ignoresTimes
+            record.unlimited = unlimited
             record.remark = remark
             let verdict = try write(&record, flag: testbed.isOwn ? "" : existing.dirOption)
             // An interruption alone is no reason to keep the run's journal and cluster.

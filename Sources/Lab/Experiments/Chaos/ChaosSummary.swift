@@ -68,16 +68,17 @@ package struct ChaosSummary: Sendable {
     private var faultTable: String {
         guard !kinds.isEmpty else { return "" }
         let headings = [
-            ["", "", "no", "stopped", "median", "95%:", "", "longest"],
-            ["fault", "count", "evidence", "shards", "outage", "from", "to", "outage"],
+            ["", "", "no", "lost", "median", "95%:", "", "longest"],
+            ["fault", "count", "evidence", "leaders", "failover", "from", "to", "outage"],
         ]
         let cells = kinds.map { kind, rows -> [String] in
-            let outages = Evaluation.Outages(rows.map(\.figures.values))
-            let stopped = rows.flatMap(\.stoppedShards).count
-            let counts = [rows.count(where: \.isInjected), rows.count(where: \.lacksEvidence), stopped]
-            let times = [outages.median, outages.medianInterval?.lowerBound, outages.medianInterval?.upperBound]
+            let failovers = Evaluation.Outages(rows.map(\.failoverTimes.values))
+            let lost = rows.flatMap(\.failovers).count
+            let counts = [rows.count(where: \.isInjected), rows.count(where: \.lacksEvidence), lost]
+            let interval = failovers.medianInterval
+            let times = [failovers.median, interval?.lowerBound, interval?.upperBound]
             return [kind.name] + counts.map(\.grouped)
-                + (times + [outages.longest]).map { $0.map(Readable.milliseconds) ?? "-" }
+                + (times + [rows.compactMap(\.figures.longest).max()]).map { $0.map(Readable.milliseconds) ?? "-" }
         }
         return Table(rows: headings + cells, right: Array(1...7)).text
     }
@@ -86,8 +87,8 @@ package struct ChaosSummary: Sendable {
     private var rates: String {
         kinds.flatMap { kind, rows -> [String] in
             var lines: [String] = []
-            if let p99 = Evaluation.Outages(rows.map(\.figures.values)).p99 {
-                lines.append("\(kind.name): 99% of the outages took at most \(Readable.milliseconds(p99)).\n")
+            if let p99 = Evaluation.Outages(rows.map(\.failoverTimes.values)).p99 {
+                lines.append("\(kind.name): 99% of the failovers took at most \(Readable.milliseconds(p99)).\n")
             }
             // The rule of three: after n trials without a failure, the rate is below 3/n at 95%.
             if let count = flawless(kind), count >= 10 {

@@ -1,5 +1,5 @@
 extension Evaluation {
-    /// The outages of many shards, and what may be said about them.
+    /// The outages or the failover times of many shards, and what may be said about them.
     ///
     /// The shards of one fault fail together. So the number of faults decides how much is known, not that of shards.
     struct Outages: Sendable {

@@ -12,17 +12,24 @@ extension Evaluation {
 
         let fault: RunRecord.Fault
         let figures: Outages
+        let failovers: [Failover]
         /// The indices of the tenths with these late payments.
         let lateTenths: Set<Int>
-        /// The longest outage of each shard and of HTTPS, among those that overlap the fault or its healing.
+        /// The longest outage of each shard and of HTTPS, among those that belong to this row.
         let shardOutages: [Outage]
+        let longestStop: Stop?
+        /// The median latency while the nodes caught up, divided by that of the baseline. `nil` = too short to tell.
+        let slowdown: Double?
         /// `nil` if the fault was not injected.
         private let recovery: SteadyState.Recovery?
         /// `nil` if the fault was not injected, or did not end.
         private let recoveryAfterHealing: SteadyState.Recovery?
 
-        init(_ fault: RunRecord.Fault, _ outages: [Outage], _ steady: SteadyState) {
-            shardOutages = Dictionary(grouping: outages.filter(fault.owns), by: \.shard).sorted { $0.key < $1.key }
+        init(_ fault: RunRecord.Fault, _ stops: [Stop], _ failovers: [Failover], _ steady: SteadyState) {
+            self.failovers = failovers
+            slowdown = fault.end.flatMap { end in fault.caughtUp.flatMap { steady.slowdown(from: end, to: $0) } }
+            longestStop = stops.max { $0.outage.milliseconds < $1.outage.milliseconds }
+            shardOutages = Dictionary(grouping: stops.map(\.outage), by: \.shard).sorted { $0.key < $1.key }
                 .compactMap { $0.value.max { $0.milliseconds < $1.milliseconds } }
             func recover(from moment: Double?) -> SteadyState.Recovery? {
                 fault.failure == nil && steady.hasLoad ? moment.map(steady.recovery) : nil
@@ -40,6 +47,15 @@ extension Evaluation {
             late = lateTenths.reduce(0) { $0 + steady.late(in: $1) }
         }
 
+        var failoverTimes: Outages { Outages([failovers.compactMap(\.milliseconds)]) }
+        /// The failover time of the slowest shard, in milliseconds. Infinity = a shard got no new leader.
+        package var longestFailover: Double? { failoverTimes.longest }
+        /// Seconds from the end of the fault until its nodes had caught up. Infinity = they never did, and `nil` = the
+        /// fault has not ended, or has no nodes that fall behind.
+        package var catchUpTime: Double? {
+            guard ![.map, .participant].contains(kind.part), let end = fault.end else { return nil }
+            return max(0, (fault.caughtUp ?? .infinity) - end).rounded(places: 3)
+        }
         var stoppedShards: [Outage] { shardOutages.filter { $0.shard != .https } }
         var httpsOutage: Outage? { shardOutages.first { $0.shard == .https } }
         /// Whether the fault was injected under the main load.

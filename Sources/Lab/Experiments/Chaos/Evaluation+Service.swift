@@ -20,14 +20,14 @@ extension Evaluation {
 
         let run: RunRecord
         let rows: [Row]
+        let stops: [Stop]
         let steady: SteadyState
 
         var findings: [Finding] {
             // An interrupted run has had no time to recover.
             if run.interrupted { return [Finding(.unknown, "the run was interrupted")] }
             if run.loads.isEmpty { return Finding.merged(doubts) }
-            let times =
-                run.ignoresTimes ? [] : rows.flatMap(missedLimits) + longOutages + run.loads.flatMap(highLatency)
+            let times = longOutages + rows.flatMap(slowRecovery) + run.loads.flatMap(highLatency)
             let availability = run.loads.flatMap(lowAvailability)
             let missed = Finding.merged(
                 availability + collapse + times + lateCredits + run.serviceFailures.map { Finding(.failed, $0) })
@@ -69,7 +69,7 @@ extension Evaluation {
             if let causes = Availability(unserved: failed).causes { texts.append("payments failed: \(causes)") }
             let healed = max(run.faults.compactMap(\.end).max() ?? 0, until ?? 0)
             let p99 = tenths.filter { $0.end > healed + 5 && $0.end <= healed + 6 }.map(\.p99Ms).median ?? 0
-            if p99 >= 1_000, !run.ignoresTimes {
+            if p99 >= 1_000, run.unlimited != .builtIn {
                 texts.append("5 s after the last healing, p99 was \(Fixed(p99 / 1_000)) s; the limit is 1 s")
             }
             return texts.map { Finding(.failed, "collapse: \($0)") }
@@ -94,7 +94,7 @@ extension Evaluation {
         private func highLatency(of load: RunRecord.MeasuredLoad) -> [Finding] {
             let expected = run.scenario.longestP99
             let seconds = (expected == nil ? load.unexcused : load.whole).p99Ms / 1_000
-            guard let limit = expected ?? usual(Self.p99), seconds > limit else { return [] }
+            guard let limit = expected ?? usualTime(Self.p99), seconds > limit else { return [] }
             let figure = "p99 \(Fixed(seconds)) s\(expected == nil ? load.unexcusedSuffix : load.suffix)"
             return [Finding(.failed, "\(figure); the limit is \(Fixed(limit)) s")]
         }
@@ -103,8 +103,7 @@ extension Evaluation {
         /// because they exchange credits with it.
         private var lateCredits: [Finding] {
             let expected = run.scenario.longestCreditDelay
-            guard var limit = expected ?? usual(Self.creditDelay) else { return [] }
-            if run.ignoresTimes { limit = max(limit, Self.creditDelay) }
+            guard let limit = expected ?? usual(Self.creditDelay) else { return [] }
             return PayeeWaits.Kind.allCases.compactMap { kind in
                 guard
                     let (shard, seconds) = run.longestWait(
@@ -117,47 +116,77 @@ extension Evaluation {
             }
         }
 
-        /// The longest outage over the usual limit: of each fault, and of those that belong to no fault.
-        private var longOutages: [Finding] {
-            guard let limit = usual(Self.outage) else { return [] }
-            let limited = run.faults.filter { run.scenario.limits[$0.kind]?.outage != nil && !run.scenario.mayStop }
-            let long = run.outages.filter { unexcusedSeconds($0) > limit && !limited.contains(ownerOf: $0) }
-                .sorted { unexcusedSeconds($0) > unexcusedSeconds($1) }
-            func length(_ outage: Outage) -> String {
-                let note = outage.shard == .https ? " without excuse" : quorumNote
-                return "for \(Fixed(unexcusedSeconds(outage))) s\(note); the limit is \(Fixed(limit)) s"
-            }
-            let ofFaults = run.faults.compactMap { fault in
-                long.first(where: fault.owns).map {
-                    Finding(.failed, "stopped \($0.shard.outageName) \(length($0))", fault: fault.number)
-                }
-            }
-            return ofFaults
-                + long.filter { !run.faults.contains(ownerOf: $0) }.prefix(1).map {
-                    Finding(.failed, "without any fault, \($0.shard.outageName) stopped \(length($0))")
-                }
+        /// The limit that the scenario sets for a fault. Where shards may stop permanently, it does not hold.
+        private func written(for fault: RunRecord.Fault) -> Scenario.Limit? {
+            run.scenario.mayStop || fault.failure != nil ? nil : run.scenario.limits[fault.kind]
         }
 
-        /// The limits that the scenario sets for a kind of fault. Where shards may stop permanently, they do not hold.
-        private func missedLimits(_ row: Row) -> [Finding] {
-            guard let limit = run.scenario.limits[row.kind], row.fault.failure == nil, !run.scenario.mayStop else {
-                return []
+        /// An outage is judged by the written limit of its row, or else by the strictest one of the faults that overlap
+        /// it, or else by the usual one. Returns `nil` if there is nothing to say about it.
+        private func judge(_ stop: Stop) -> (verdict: Verdict, text: String)? {
+            func limit(_ fault: RunRecord.Fault) -> (seconds: Double, fault: RunRecord.Fault)? {
+                written(for: fault)?.outage.map { ($0, fault) }
             }
-            let recovery = steady.isSteady(before: run.steady) ? limit.recovery : nil
+            let outage = stop.outage
+            func text(_ time: String, _ limit: Double) -> String {
+                ([time] + stop.circumstances).joined(separator: ", ") + "; the limit is \(Fixed(limit)) s"
+            }
+            let usual = usualTime(Self.outage) ?? .infinity
+            let missesUsual = outage.seconds > usual && unexcusedSeconds(outage) > usual
+            let own = stop.event.flatMap { limit($0.fault) }
+            guard let limit = own ?? stop.others.compactMap(limit).min(by: { $0.seconds < $1.seconds }) else {
+                guard missesUsual else { return nil }
+                let note = outage.shard == .https ? " without excuse" : quorumNote
+                return (.failed, text("for \(Fixed(unexcusedSeconds(outage))) s\(note)", usual))
+            }
+            let isMissed = outage.milliseconds / 1_000 > limit.seconds
+            // The reader must also learn it if only the limit of another fault saves the verdict.
+            guard isMissed || own == nil && missesUsual else { return nil }
+            let time = outage.isOver ? "for \(Fixed(outage.seconds)) s" : "until the load ended"
+            let source = own == nil ? ", that of fault \(limit.fault.number)" : ""
+            return (isMissed ? .failed : .valid, text(time, limit.seconds) + source)
+        }
+
+        /// The outages about which there is something to say: first those that fail the run, and the longest first.
+        private var judged: [(stop: Stop, verdict: Verdict, text: String)] {
+            let all = stops.compactMap { stop in judge(stop).map { (stop: stop, verdict: $0.verdict, text: $0.text) } }
+                .sorted { $0.stop.outage.milliseconds > $1.stop.outage.milliseconds }
+            return all.filter { $0.verdict == .failed } + all.filter { $0.verdict != .failed }
+        }
+
+        var worstOutage: Outage? {
+            judged.first { $0.verdict == .failed && $0.stop.outage.shard != .https }?.stop.outage
+        }
+
+        /// For each row, and for the outages without one: the worst outage of a shard, and that of HTTPS.
+        private var longOutages: [Finding] {
+            let ofRows = Dictionary(grouping: judged, by: \.stop.event?.fault.number)
+            return (rows.map { Optional($0.number) } + [nil]).flatMap { number in
+                [false, true].compactMap { isHTTPS in
+                    ofRows[number]?.first { ($0.stop.outage.shard == .https) == isHTTPS }.map { stop, verdict, text in
+                        let name = stop.outage.shard.outageName
+                        let cause = stop.others.isEmpty ? "without any fault" : "untouched by any fault"
+                        let what = number == nil ? "\(cause), \(name) stopped" : "stopped \(name)"
+                        return Finding(verdict, "\(what) \(text)", fault: number)
+                    }
+                }
+            }
+        }
+
+        private func slowRecovery(_ row: Row) -> [Finding] {
+            guard let limit = written(for: row.fault)?.recovery else { return [] }
+            guard steady.isSteady(before: run.steady) else {
+                let doubt = "a recovery time needs a steady second before the first fault: choose a longer 'steady'"
+                return [Finding(.inconclusive, doubt)]
+            }
             let afterEnd: Double = row.neverRecoversAfterHealing ? .infinity : row.recoveryTimeAfterHealing ?? 0
-            let costs: [(what: String, seconds: Double, limit: Double?)] = [
-                ("stopped a shard", (row.stoppedShards.map(\.milliseconds).max() ?? 0) / 1_000, limit.outage),
-                ("stopped HTTPS", (row.httpsOutage?.milliseconds ?? 0) / 1_000, limit.outage),
-                ("degraded latency", row.recoveryTime ?? .infinity, recovery),
-                ("degraded latency after healing", afterEnd, recovery),
+            let costs = [
+                ("degraded latency", row.recoveryTime ?? .infinity), ("degraded latency after healing", afterEnd),
             ]
-            let missed = costs.compactMap { cost -> Finding? in
-                guard let limit = cost.limit, cost.seconds > limit else { return nil }
-                let time = cost.seconds.isFinite ? "for \(Fixed(cost.seconds)) s" : "until the load ended"
-                return Finding(.failed, "\(cost.what) \(time); the limit is \(Fixed(limit)) s", fault: row.number)
+            return costs.filter { $0.1 > limit }.map { what, seconds in
+                let time = seconds.isFinite ? "for \(Fixed(seconds)) s" : "until the load ended"
+                return Finding(.failed, "\(what) \(time); the limit is \(Fixed(limit)) s", fault: row.number)
             }
-            let doubt = "a recovery time needs a steady second before the first fault: choose a longer 'steady'"
-            return missed + (recovery == limit.recovery ? [] : [Finding(.inconclusive, doubt)])
         }
 
         /// Why the run may have tested less than it was meant to.
@@ -178,6 +207,7 @@ extension Evaluation {
         }
 
         private func usual(_ limit: Double) -> Double? { run.isMeantToOverload ? nil : limit }
+        private func usualTime(_ limit: Double) -> Double? { run.unlimited == nil ? usual(limit) : nil }
 
         private var quorumNote: String { run.withoutQuorum.isEmpty ? "" : " with a quorum" }
 
@@ -186,10 +216,6 @@ extension Evaluation {
             return excuses.secondsOutside(from: outage.begin, to: outage.end).rounded(places: 4)
         }
     }
-}
-
-extension [RunRecord.Fault] {
-    func contains(ownerOf outage: Outage) -> Bool { contains { $0.owns(outage) } }
 }
 
 extension RunRecord {

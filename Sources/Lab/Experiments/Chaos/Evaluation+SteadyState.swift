@@ -17,10 +17,13 @@ extension Evaluation {
         private let tenths: [LoadInterval]
         /// The indices of the tenths with which a steady second begins.
         private let begins: [Int]
+        /// The median latency of the baseline.
+        private let usualMs: Double?
 
         init(_ run: RunRecord) {
             let tenths = run.tenths
             self.tenths = tenths
+            usualMs = tenths.prefix { $0.end <= run.steady }.map(\.p50Ms).filter { $0 > 0 }.median
             hasLoad = !run.scenario.load.isIdle
             // The 95% of a steady second do not show every outage: one of 24 shards has less than 5% of the payments.
             let outages = run.outages.filter { $0.milliseconds > run.lateLimitMs }
@@ -39,6 +42,14 @@ extension Evaluation {
                     let begin = position == 0 ? 0 : tenths[position - 1].end
                     return max(0, begin - moment).rounded(places: 3)
                 })
+        }
+
+        /// The median latency of a time, divided by that of the baseline. `nil` for a time under two seconds.
+        func slowdown(from begin: Double, to end: Double) -> Double? {
+            guard end - begin >= 2, let usualMs else { return nil }
+            return tenths.filter { $0.end > begin && $0.end <= end && $0.p50Ms > 0 }.map(\.p50Ms).median.map {
+                $0 / usualMs
+            }
         }
 
         func late(in tenth: Int) -> UInt64 { tenths[tenth].overdue }

@@ -8,23 +8,27 @@ extension Evaluation {
     var faultTable: String {
         guard !rows.isEmpty else { return "no faults\n" }
         guard !run.loads.isEmpty else { return evidenceTable }
-        let headings = [
-            ["", "", "stopped", "median", "longest", "recovery", "late"],
-            ["#", "fault", "shards", "outage", "outage", "time", "payments"],
-        ]
-        func table(_ cells: [[String]]) -> String { Table(rows: headings + cells, right: [0, 2, 3, 4, 5, 6]).text }
+        let headings = [["", ""] + Row.headings.map(\.0), ["#", "fault"] + Row.headings.map(\.1)]
+        func table(_ cells: [[String]]) -> [Substring] {
+            Table(rows: headings + cells, right: [0] + (2...7)).text.split(separator: "\n")
+        }
         // The names of the faults get what the other columns leave of 79.
-        let withoutNames = table(rows.map { ["\($0.number)", ""] + $0.cells }).split(separator: "\n")
-        let width = max(16, 79 + "fault".count - (withoutNames.map(\.count).max() ?? 0))
-        return table(
-            rows.flatMap { row -> [[String]] in
-                let notes = row.notes.flatMap { Self.lines($0, width: width - 2) }.map { "  \($0)" }
-                let names = Self.lines(row.text, width: width) + notes
-                let blank = row.cells.map { _ in "" }
-                return names.enumerated().map { position, name -> [String] in
-                    position == 0 ? ["\(row.number)", name] + row.cells : ["", name] + blank
-                }
-            })
+        let withoutNames = table(rows.map { ["\($0.number)", ""] + $0.cells })
+        let width = max(12, 79 + "fault".count - (withoutNames.map(\.count).max() ?? 0))
+        let names = rows.map { Self.lines($0.text, width: width) }
+        var lines = table(
+            zip(rows, names).flatMap { row, names -> [[String]] in
+                [["\(row.number)", names.first ?? ""] + row.cells]
+                    + names.dropFirst().map { ["", $0] + row.cells.map { _ in "" } }
+            })[...]
+        func take(_ count: Int) -> [String] { (0..<count).compactMap { _ in lines.popFirst().map(String.init) } }
+        let indent = String(repeating: " ", count: "\(rows.map(\.number).max() ?? 0)".count + 4)
+        let top = take(headings.count)
+        let body = zip(rows, names).flatMap { row, names in
+            take(max(names.count, 1))
+                + row.notes.flatMap { Self.lines($0, width: 79 - indent.count) }.map { indent + $0 }
+        }
+        return (top + body).map { "\($0)\n" }.joined()
     }
 
     /// `nil` if the run had no traps.
@@ -46,11 +50,18 @@ extension Evaluation {
 }
 
 extension Evaluation.Row {
-    /// Shards with an outage, median and longest outage, recovery time, and late payments.
+    /// The two lines of the heading of each of the `cells`.
+    static let headings = [
+        ("lost", "leaders"), ("failover", "time"), ("longest", "outage"), ("catch", "up"), ("recovery", "time"),
+        ("", "late"),
+    ]
+
     var cells: [String] {
-        let outages = [figures.median, figures.longest].map { $0.map(Readable.milliseconds) ?? "-" }
-        guard isMeasured else { return ["-"] + outages + ["-", "-"] }
-        return ["\(stoppedShards.count)"] + outages + [Readable.seconds(recoveryTime ?? .infinity), late.grouped]
+        guard fault.failure == nil else { return Self.headings.map { _ in "-" } }
+        let times = [longestFailover, figures.longest].map { $0.map(Readable.milliseconds) ?? "-" }
+        let ofLoad = isMeasured ? [Readable.seconds(recoveryTime ?? .infinity), late.grouped] : ["-", "-"]
+        return [failovers.isEmpty ? "-" : "\(failovers.count)"] + times + [catchUpTime.map(Readable.seconds) ?? "-"]
+            + ofLoad
     }
 
     /// What else a person must know about the fault.
@@ -59,6 +70,9 @@ extension Evaluation.Row {
         var notes = lacksEvidence ? ["left no evidence"] : []
         notes += (fault.downtimes ?? []).map(\.text)
         if httpsOutage != nil { notes.append("stopped HTTPS") }
+        if let stop = longestStop, !stop.circumstances.isEmpty {
+            notes.append("outage: " + ([stop.outage.shard.outageName] + stop.circumstances).joined(separator: ", "))
+        }
         let silent = silentShards
         if !silent.isEmpty { notes.append("nothing served afterwards in \(silent.named)") }
         if kind.part == .map {
@@ -67,6 +81,9 @@ extension Evaluation.Row {
             notes.append("never healed")
         } else if fault.caughtUp == nil {
             notes.append("its nodes did not catch up")
+        }
+        if let slowdown, slowdown >= 2 {
+            notes.append("p50 was \(Fixed(slowdown, 1)) times the usual during the catch-up")
         }
         if neverRecoversAfterHealing, recoveryTime != nil { notes.append("no recovery after healing") }
         if let healing = recoveryTimeAfterHealing, healing > max(1, recoveryTime ?? 0) {

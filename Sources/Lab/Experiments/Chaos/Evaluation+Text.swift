@@ -18,6 +18,7 @@ extension Evaluation {
         if run.scenario.load.isIdle { facts = [] }
         facts += zip(["availability", ""], run.loads).map { [$0, $1.whole.availability.text + way(of: $1)] }
         facts += zip(["latency", ""], run.loads).map { [$0, latency(of: $1) + way(of: $1)] }
+        facts += failoverLines.enumerated().map { [$0 == 0 ? "failover" : "", $1] }
         facts += outageLines.enumerated().map { [$0 == 0 ? "outage" : "", $1] }
         facts += run.loads.map { load in
             let shortest = Readable.milliseconds((load.isHTTPS ? run.certainOutage : run.outageResolution) * 1_000)
@@ -42,6 +43,7 @@ extension Evaluation {
             facts += [["program", program.rawValue]] + ofProgram.findings.map { ["", $0.sentence] }
             facts.append(["journal", "\(directory)/program.jsonl".shellWord])
         }
+        if let story { facts += zip(["worst shard"] + story.lines.map { _ in "" }, story.lines).map { [$0, $1] } }
         if verdict != .valid {
             facts.append(["rerun", repetition(of: directory) + flag + (run.program?.commandSuffix ?? "")])
         }
@@ -99,13 +101,28 @@ extension Evaluation {
         return "longest delay of credits \(longest(.credits)), of a window \(longest(.window))"
     }
 
+    /// The failover times of the whole run, and how exact they are.
+    var failoverLines: [String] {
+        guard !failovers.isEmpty else { return [] }
+        let times = Outages([failovers.compactMap(\.milliseconds)])
+        let unexplained = failovers.count { $0.event == nil }
+        let lost = failovers.count.counted("lost leader") + (unexplained > 0 ? ", \(unexplained) without a fault" : "")
+        guard let median = times.median, let longest = times.longest,
+            let resolution = failovers.compactMap(\.resolutionMs).max()
+        else { return ["\(lost); no payment has measured the time"] }
+        return [
+            "\(lost): median \(Readable.milliseconds(median)), longest \(Readable.milliseconds(longest))",
+            "resolution \(Readable.milliseconds(resolution)), the time between two payments of a shard",
+        ]
+    }
+
     /// The longest outage, and the longest one that belongs to no fault.
     var outageLines: [String] {
-        guard let longest = longestOutage else { return ["none"] }
-        let unowned = run.outages.filter { !run.faults.contains(ownerOf: $0) }.max { $0.seconds < $1.seconds }
-        return [longest, unowned == longest ? nil : unowned].compactMap { $0 }.map { outage in
-            let owners = run.faults.filter { $0.owns(outage) }.map { "\($0.number)" }
-            let cause = owners.isEmpty ? "without a fault" : "with fault \(owners.joined(separator: ", "))"
+        guard let longest = stops.max(by: { $0.outage.seconds < $1.outage.seconds }) else { return ["none"] }
+        let unowned = stops.filter { $0.event == nil }.max { $0.outage.seconds < $1.outage.seconds }
+        return [longest, longest.event == nil ? nil : unowned].compactMap { $0 }.map { stop in
+            let outage = stop.outage
+            let cause = stop.event.map { "after fault \($0.fault.number)" } ?? "without a fault"
             let length = (outage.isOver ? "" : "over ") + Readable.milliseconds(outage.seconds * 1_000)
             return "\(length) \(cause): \(outage.shard.outageName), from \(Readable.seconds(outage.begin))"
         }
@@ -115,7 +132,11 @@ extension Evaluation {
     var unjudged: [String] {
         if run.loads.isEmpty { return ["without a load, no time and no availability is judged"] }
         let shards = Set(run.withoutQuorum.map(\.of)).sorted()
-        var texts = run.ignoresTimes ? ["outages and latency are not judged, because of --unlimited"] : []
+        var texts: [String] = []
+        if let unlimited = run.unlimited {
+            let judge = unlimited == .builtIn ? "nothing" : "only 'expect'"
+            texts.append("\(judge) judges outages and latency, because of --unlimited")
+        }
         if run.isMeantToOverload {
             texts.append("only 'expect' judges a load that is meant to be too high")
         } else if !shards.isEmpty {
@@ -171,7 +192,7 @@ extension Evaluation {
         let isTooFast = service == .inconclusive && (run.load.generatorLimited || run.baselineFlaw != nil)
         return "suanpan chaos run \("\(directory)/scenario.yaml".shellWord)"
             + (isSome ? " --without \(useless.joined(separator: ","))" : "")
-            + (isTooFast ? " --rate \(run.lowerRate)" : "")
+            + (isTooFast ? " --rate \(run.lowerRate)" : "") + (run.unlimited == nil ? "" : " --unlimited")
     }
 
     /// Breaks a text into lines with at most so many columns. Words that are longer than a line are cut.

@@ -10,19 +10,30 @@ package struct Evaluation: Sendable {
     package let rows: [Row]
 
     let run: RunRecord
+    /// All outages and all lost leaders, also those that are in no row.
+    let stops: [Stop]
+    let failovers: [Failover]
     /// The worst first.
     let safetyFindings: [Finding]
     let serviceFindings: [Finding]
+    /// The longest outage that has missed its limit; `nil` = none has.
+    let worstOutage: Outage?
     /// `nil` = the run had no program.
     let ofProgram: Program?
 
     package init(_ run: RunRecord) {
         let steady = SteadyState(run)
-        let rows = run.faults.map { Row($0, run.outages, steady) }
+        let causes = Causes(run)
+        (stops, failovers) = (causes.stops, causes.failovers)
+        let stopsOfRows = Dictionary(grouping: stops, by: \.event?.fault.number)
+        let failoversOfRows = Dictionary(grouping: failovers, by: \.event?.fault.number)
+        let rows = run.faults.map { Row($0, stopsOfRows[$0.number] ?? [], failoversOfRows[$0.number] ?? [], steady) }
         self.run = run
         self.rows = rows
         safetyFindings = Safety.findings(run, rows)
-        serviceFindings = Service(run: run, rows: rows, steady: steady).findings
+        let service = Service(run: run, rows: rows, stops: stops, steady: steady)
+        serviceFindings = service.findings
+        worstOutage = service.worstOutage
         ofProgram = run.program.map { Program($0, in: run) }
     }
 
@@ -51,7 +62,9 @@ extension Evaluation {
             let number: Int
             let text: String
             let injected: Bool
-            let outagesMs: [Double]
+            let lostLeaders: Int
+            let failoversMs, outagesMs: [Double]
+            let failoverResolutionMs, catchUpSeconds: Double?
             let recoverySeconds, recoveryAfterHealingSeconds: Double?
             let late: UInt64
             let downtimes: [RunRecord.Fault.Downtime]?
@@ -70,6 +83,8 @@ extension Evaluation {
         /// `nil` = none was seen.
         let longestCreditDelaySeconds, longestWindowDelaySeconds: Double?
         let reasons: [String]
+        /// Under a failed verdict: what happened to the worst shard.
+        let story: [String]?
         let directory: String
         let seed: UInt64?
         let sent, accepted, rejected, refused, unknown: UInt64
@@ -82,7 +97,10 @@ extension Evaluation {
     package func result(in directory: String) -> Result {
         let faults = rows.map { row in
             Result.Fault(
-                number: row.number, text: row.text, injected: row.isInjected, outagesMs: row.outages,
+                number: row.number, text: row.text, injected: row.isInjected, lostLeaders: row.failovers.count,
+                failoversMs: row.failoverTimes.values.filter(\.isFinite), outagesMs: row.outages,
+                failoverResolutionMs: row.failovers.compactMap(\.resolutionMs).max()?.rounded(places: 1),
+                catchUpSeconds: row.catchUpTime.flatMap { $0.isFinite ? $0 : nil },
                 recoverySeconds: row.recoveryTime, recoveryAfterHealingSeconds: row.recoveryTimeAfterHealing,
                 late: row.late, downtimes: row.fault.downtimes)
         }
@@ -94,7 +112,8 @@ extension Evaluation {
             unserved: run.availability.unserved, p99Ms: run.p99Ms,
             longestOutageMs: (longestOutage?.seconds ?? 0) * 1_000,
             longestCreditDelaySeconds: run.longestWait(for: .credits)?.seconds,
-            longestWindowDelaySeconds: run.longestWait(for: .window)?.seconds, reasons: reasons, directory: directory,
+            longestWindowDelaySeconds: run.longestWait(for: .window)?.seconds, reasons: reasons, story: story?.lines,
+            directory: directory,
             seed: run.seed, sent: run.load.sent,
             accepted: run.accepted, rejected: run.rejected, refused: run.refused, unknown: run.unknown,
             lost: run.lost, duplicated: run.audit?.duplicated, faults: faults, gateways: run.gateways,

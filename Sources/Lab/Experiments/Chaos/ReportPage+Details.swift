@@ -17,6 +17,13 @@ extension ReportPage {
         var times = "Began at \(Readable.seconds(fault.begin)), \(end)"
         if let caughtUp = fault.caughtUp { times += "; the nodes had caught up at \(Readable.seconds(caughtUp))" }
         var facts = ["\(times)."] + row.notes.map { "\($0.sentence)." }
+        let failovers = row.failovers.compactMap { failover in
+            failover.milliseconds.map { "shard \(failover.shard) \(Readable.milliseconds($0))" }
+        }
+        if let resolution = row.failovers.compactMap(\.resolutionMs).max() {
+            let times = failovers.joined(separator: ", ").shortened(to: 300)
+            facts.append("Failover times, with a resolution of \(Readable.milliseconds(resolution)): \(times).")
+        }
         facts.append("Mechanism: \(fault.mechanism).")
         if !fault.evidence.isEmpty { facts.append("Evidence: \(fault.evidence.joined(separator: "; ")).") }
         return facts

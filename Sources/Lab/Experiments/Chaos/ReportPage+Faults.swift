@@ -15,11 +15,8 @@ extension ReportPage {
             let story = details(row, run, room: share - summary.size)
             return "<details id='\(id(of: row.fault))'>\(summary)\n<div class='more plot'>\n\(story)</div></details>\n"
         }
-        let heading: Markup = """
-            <div class='row head'><span></span><span>fault</span><span>stopped shards</span><span>median outage</span>\
-            <span>longest outage</span><span>recovery time</span><span>late payments</span></div>
-
-            """
+        let columns: [Markup] = Evaluation.Row.headings.map { "<span>\($0) \($1)</span>" }
+        let heading: Markup = "<div class='row head'><span></span><span>fault</span>\(columns)</div>\n"
         let overlap: Markup = evaluation.overlap.map { "<p class='soft'>\($0)</p>\n" } ?? ""
         return """
             <h2>Faults</h2>
@@ -28,29 +25,35 @@ extension ReportPage {
             """
     }
 
-    /// The outages of each kind of fault.
+    /// The failover times and the outages of each kind of fault.
     ///
     /// - Parameter runs: if there are several, each needs a name.
     static func outages(_ runs: [(name: String, evaluation: Evaluation)]) -> Markup {
-        let rows = Fault.Kind.allCases.flatMap { kind -> [DotChart.Row] in
-            runs.compactMap { run -> DotChart.Row? in
-                let affected = run.evaluation.rows.filter { $0.kind == kind && $0.isInjected }
-                let outages = Evaluation.Outages(affected.map(\.figures.values))
-                guard let median = outages.median else { return nil }
-                let name = runs.count == 1 ? kind.noun : "\(kind.noun), \(run.name)"
-                var row = DotChart.Row(name, outages.values, median: median)
-                row.interval = outages.medianInterval
-                row.limit = run.evaluation.run.scenario.limits[kind]?.outage.map { $0 * 1_000 }
-                return row
+        func chart(_ title: String, _ times: KeyPath<Evaluation.Row, Evaluation.Outages>) -> Markup? {
+            let rows = Fault.Kind.allCases.flatMap { kind -> [DotChart.Row] in
+                runs.compactMap { run -> DotChart.Row? in
+                    let affected = run.evaluation.rows.filter { $0.kind == kind && $0.isInjected }
+                    let all = Evaluation.Outages(affected.map { $0[keyPath: times].values })
+                    guard let median = all.median else { return nil }
+                    let name = runs.count == 1 ? kind.noun : "\(kind.noun), \(run.name)"
+                    var row = DotChart.Row(name, all.values, median: median)
+                    row.interval = all.medianInterval
+                    if times == \.figures {
+                        row.limit = run.evaluation.run.scenario.limits[kind]?.outage.map { $0 * 1_000 }
+                    }
+                    return row
+                }
             }
+            return rows.isEmpty ? nil : DotChart(title, rows).markup
         }
-        guard !rows.isEmpty else { return "" }
-        let chart = DotChart("Time until payments were served again", rows)
+        let charts = [
+            chart("Failover time: until a new leader decided payments", \.failoverTimes),
+            chart("Outage: until payments were served again", \.figures),
+        ].compactMap { $0 }
         let note = """
-            A dot is the outage of one shard, or of HTTPS, after one fault. The black line is the median. After six \
-            faults, a grey band shows the 95% confidence interval of the median. A dashed line is a limit of the \
-            scenario.
+            A dot is one shard, or HTTPS, after one fault. The black line is the median. After six faults, a grey band \
+            shows the 95% confidence interval of the median. A dashed line is a limit of the scenario.
             """
-        return Page.plot("Outages", note: note, [chart.markup])
+        return charts.isEmpty ? "" : Page.plot("Failovers and outages", note: note, charts)
     }
 }

@@ -27,6 +27,11 @@ extension ReportPage {
         if let verdict = evaluation.program, let program = evaluation.ofProgram {
             lead.append(line("Program", verdict, program.findings.map(\.sentence)))
         }
+        if let story = evaluation.story?.lines {
+            lead.append(
+                "<p>The worst outage was that of \(story[0])</p>\n<pre>\(story.dropFirst().joined(separator: "\n"))</pre>\n"
+            )
+        }
         let about: Markup = run.scenario.about.isEmpty ? "" : "<p class='soft'>\(run.scenario.about)</p>\n"
         let numbers: [Markup] = figures(run, evaluation).map { "<div><b>\($0.value)</b>\($0.name)</div>\n" }
         let setting = [evaluation.title, WallTime(milliseconds: run.started).minute, run.conditions["machine"]]
@@ -61,10 +66,12 @@ extension ReportPage {
         guard !run.loads.isEmpty else { return [] }
         let late = run.tenths.reduce(0) { $0 + $1.overdue }
         let longest = evaluation.longestOutage?.milliseconds
-        let service = [
-            (longest.map(Readable.milliseconds) ?? "–", "longest outage"),
-            (run.availability.percent, "availability"), (Readable.milliseconds(run.p99Ms), "p99"),
-        ]
+        let failover = evaluation.failovers.compactMap(\.milliseconds).max()
+        let service =
+            (failover.map { [(Readable.milliseconds($0), "longest failover")] } ?? []) + [
+                (longest.map(Readable.milliseconds) ?? "–", "longest outage"),
+                (run.availability.percent, "availability"), (Readable.milliseconds(run.p99Ms), "p99"),
+            ]
         guard !run.scenario.load.isIdle else { return service }
         return [
             (run.accepted.grouped, "accepted of \(run.load.sent.grouped) payments"),

@@ -7,7 +7,7 @@ import SuanpanReports
 ///     program     the mistakes of the user's program, if the run had one
 ///     timeline    payments, latency, nodes and shards on one time axis, with the faults
 ///     faults      a row for each fault. It opens, and shows the seconds around the fault
-///     outages     a dot for each outage, by kind of fault
+///     outages     a dot for each failover and each outage, by kind of fault
 ///     checks      what was checked, how often, and what was not tested
 package enum ReportPage {
     /// In bytes. A report must stay below 500,000. The details of the faults take what the other parts leave.

@@ -17,6 +17,7 @@ final class ClusterSampler: Sendable {
         var last: Sample
         var nodes = RunSpans<NodeID>()
         var leaders = RunSpans<ShardID>()
+        var leaderships = Leaderships()
         var payees = PayeeWaits()
         /// The nodes whose machines a fault has powered off.
         var poweredOff: Set<NodeID> = []
@@ -28,7 +29,7 @@ final class ClusterSampler: Sendable {
     init(_ first: ClusterStatus) {
         let sample = Sample(time: 0, status: first)
         state = Mutex(State(last: sample))
-        see(sample)
+        see(sample, at: 0)
     }
 
     /// Runs until it is cancelled.
@@ -44,19 +45,20 @@ final class ClusterSampler: Sendable {
             }
             let time = clock.now
             if let status = try? await testbed.workspace.survey(topology) {
-                see(Sample(time: time, status: status))
+                see(Sample(time: time, status: status), at: clock.now)
             }
             return false
         }
     }
 
-    private func see(_ sample: Sample) {
+    private func see(_ sample: Sample, at now: Double) {
         state.withLock { state in
             for node in sample.status.nodes {
                 state.nodes.see(node.id, Self.word(node, sample.status, state.poweredOff), at: sample.time)
             }
             for shard in sample.status.shards {
                 state.leaders.see(shard.id, shard.leader.map { "\($0)" } ?? "none", at: sample.time)
+                state.leaderships.see(shard, during: sample.time...now)
                 guard shard.leader != nil, let windows = shard.windows else { continue }
                 state.payees.see(shard.id, applied: shard.applied, windows, at: sample.time)
             }
@@ -83,6 +85,7 @@ final class ClusterSampler: Sendable {
         state.withLock { ($0.nodes.all, $0.leaders.all) }
     }
 
+    var leaderships: Leaderships { state.withLock { $0.leaderships } }
     var payeeWaits: [RunRecord.Span<ShardID>] { state.withLock { $0.payees.all } }
 
     /// A paused process models a machine without power.

@@ -13,6 +13,8 @@ struct InjectedFault {
     var record: RunRecord.Fault
     /// Whether everything that the fault has broken has caught up, or has run out of time to do so.
     var isOver = false
+    /// `nil` = nobody waits for its nodes yet.
+    var wait: CatchUpWait?
     /// When the scenario wants it to end.
     let plannedEnd: Double
     /// The last window that the fault has kept from being settled.

@@ -17,6 +17,19 @@ extension RunRecord.LogLine {
         self.init(time: Double(milliseconds) / 1_000, node: node, text: text)
     }
 
+    /// The names and values of the line, in either format. A value keeps its escapes.
+    package var fields: [String: String] {
+        let pairs = text.matches(of: #/(\w+)"?[=:](?:"((?:[^"\\]|\\.)*)"|(\S+))/#)
+        return Dictionary(pairs.map { (String($0.1), String($0.2 ?? $0.3 ?? "")) }) { first, _ in first }
+    }
+
+    /// Whether its level is `warning`, or a higher one.
+    package var isWarning: Bool {
+        ["warning", "error", "critical"].contains {
+            text.hasPrefix($0.uppercased()) || text.hasPrefix(#"{"level":"\#($0)"#)
+        }
+    }
+
     /// Whether a fault began or ended within a second of this line.
     package func isNear(_ faults: [RunRecord.Fault]) -> Bool {
         faults.contains { fault in

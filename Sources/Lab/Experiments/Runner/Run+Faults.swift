@@ -32,6 +32,7 @@ extension Run {
         // What a process has used is lost when it ends.
         let nodes = fixed.fault.fixedNodes(of: status.nodes.map(\.id))
         await meter.read(children.filter { $0.node.map { nodes.contains($0) } ?? true })
+        if testbed.isElsewhere { await readLogs(of: nodes.filter { status.areBack([$0]) }) }
         let active: ActiveFault
         do {
             let acceptsLoss = testbed.isOwn && experiment.scenario.acceptsLoss
@@ -109,11 +110,15 @@ extension Run {
         let limit = Self.timeout * (isRestart ? Double(fault.nodes.count) : 1)
         guard let since = fault.end ?? (isRestart ? fault.begin : nil), sample.time > since else { return }
         let isBack = fault.end == nil ? false : try await isBack(faults[position], sample.status)
-        guard isBack || sample.time - since > limit else { return }
+        var wait = faults[position].wait ?? CatchUpWait(from: since, timeout: limit)
+        let isLate = wait.isOver(fault.nodes, in: sample.status, at: sample.time)
+        // The wait for a restart to end is another one than the wait for its nodes afterwards.
+        if fault.end != nil { faults[position].wait = wait }
+        guard isBack || isLate else { return }
         faults[position].collectAfter(sample.status, try await supervisor.children())
         faults[position].isOver = true
         guard isBack else {
-            let why = "no recovery from fault \(fault.number) within \(Int(limit)) s"
+            let why = "no recovery from fault \(fault.number), and no progress for \(Int(limit)) s"
             // The health of the cluster shows a node that is not back, but no bank, and no unsettled window.
             if fault.kind.part == .participant, !record.scenario.mayStop { record.failures.append(why) }
             return try await giveUp(fault.number, why)

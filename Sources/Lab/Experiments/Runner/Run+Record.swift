@@ -45,11 +45,12 @@ extension Run {
         run.conditions = ["machine": testbed.isElsewhere ? Host.elsewhere : Host.machine]
         if !testbed.isElsewhere { run.conditions["file system"] = FileSystem.of(testbed.workspace.root)?.type }
         (run.nodeSpans, run.leaderSpans) = sampler.spans
+        run.leaderships = sampler.leaderships.timed(by: load.gaps)
         run.payeeWaits = sampler.payeeWaits
         updateExcuses()
         run.withoutQuorum = quorums.all.filter { $0.value == Self.noQuorum }
         run.acceptedByShard = load.acceptedByShard
-        run.logs = await logLines(near: run.faults)
+        run.logs = await logLines(of: run)
         run.accepted = result.accepted
         run.rejected = result.rejectedCount
         run.refused = result.refusedCount
@@ -63,16 +64,23 @@ extension Run {
         return run
     }
 
-    /// What the nodes have logged around the faults.
-    private func logLines(near faults: [RunRecord.Fault]) async -> [RunRecord.LogLine] {
-        var lines: [RunRecord.LogLine] = []
-        for position in logs.indices {
-            lines += await logs[position].lines.next().split(separator: "\n").compactMap { line in
+    /// Fetches what these nodes have logged since the last time. A node elsewhere forgets it when its process ends.
+    func readLogs(of nodes: [NodeID]) async {
+        for position in logs.indices where nodes.contains(logs[position].node) {
+            record.logs += await logs[position].lines.next().split(separator: "\n").compactMap { line in
                 RunRecord.LogLine(String(line), of: logs[position].node, start: clock.wall.milliseconds)
             }
         }
-        // Nobody reads more, and the report would become slow.
-        return Array(lines.filter { $0.isNear(faults) }.sorted { $0.time < $1.time }.prefix(2_000))
+    }
+
+    /// What the nodes have logged around the faults, and during the longest outages. Nobody reads more, and the report
+    /// would become slow.
+    private func logLines(of run: RunRecord) async -> [RunRecord.LogLine] {
+        await readLogs(of: logs.map(\.node))
+        let longest = run.outages.sorted { $0.seconds > $1.seconds }.prefix(100).map(\.surroundings)
+        let lines = record.logs.sorted { $0.time < $1.time }
+        let kept = lines.filter { line in line.isNear(run.faults) || longest.contains { $0.contains(line.time) } }
+        return Array(kept.prefix(2_000 + 100 * run.faults.count))
     }
 
     /// Queries the outcomes of the payments that the load has left in doubt.

@@ -11,7 +11,7 @@ import SuanpanWorkspace
 
 /// The measurement of one experiment. One task takes all its steps, in `tick`. The load and the sampler have their own.
 final class Run {
-    /// How many seconds nodes and shards may take after a fault.
+    /// How many seconds nodes and shards may take after a fault. A node that is catching up may take longer.
     static let timeout = 60.0
     static let noQuorum = "no quorum"
 
@@ -20,6 +20,7 @@ final class Run {
         let begin: Double
         /// What each shard had accepted by then, by its number.
         let accepted: [UInt64]
+        var wait: CatchUpWait
         var hasBecomeHealthy = false
         var isOver = false
 
@@ -81,7 +82,7 @@ final class Run {
             throw error
         }
         if scenario.changesNodes { load.setSection(.baseline) }
-        for node in nodes where !scenario.steps.isEmpty { await followLog(of: node.id) }
+        for node in nodes { await followLog(of: node.id) }
     }
 
     private static func startLoad(_ experiment: Experiment, _ parties: Parties) async throws -> RunLoad {
@@ -222,7 +223,8 @@ final class Run {
     /// Notes an outage if a shard accepts nothing, or if a node does not come back.
     private func hasRecovered() async throws -> Bool {
         if recovery == nil { await heal() }
-        var state = recovery ?? Recovery(begin: clock.now, accepted: load.acceptedByShard)
+        let wait = CatchUpWait(from: clock.now, timeout: Self.timeout)
+        var state = recovery ?? Recovery(begin: clock.now, accepted: load.acceptedByShard, wait: wait)
         defer { recovery = state }
         guard !state.isOver else { return true }
         let silent = state.silentShards(load.acceptedByShard)
@@ -231,7 +233,8 @@ final class Run {
         let isHealthy = sample.time > state.begin && sample.status.isOperational
         state.hasBecomeHealthy = state.hasBecomeHealthy || isHealthy && silent.isEmpty && faults.allSatisfy(\.isOver)
         guard state.hasBecomeHealthy else {
-            if seconds > Self.timeout { noteOutage(silent) }
+            let isLate = state.wait.isOver(sample.status.nodes.map(\.id), in: sample.status, at: clock.now)
+            if isLate || seconds > Self.timeout && !silent.isEmpty { noteOutage(silent) }
             return false
         }
         // An outage of HTTPS must not reach into the last second, which is to be the steady one.
@@ -249,7 +252,7 @@ final class Run {
         var reasons: [String] = []
         if !silent.isEmpty { reasons.append("\(silent.named) accepted nothing for \(Int(Self.timeout)) s") }
         if !stopped.isEmpty { reasons.append("\(stopped.named) ended: see \(testbed.log(of: stopped[0]))") }
-        if reasons.isEmpty { reasons = ["some nodes did not catch up within \(Int(Self.timeout)) s"] }
+        if reasons.isEmpty { reasons = ["some nodes did not catch up, and gained nothing for \(Int(Self.timeout)) s"] }
         record.lastingOutage = reasons.joined(separator: "; ")
     }
 }

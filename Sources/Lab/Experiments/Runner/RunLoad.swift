@@ -30,6 +30,7 @@ struct RunLoad {
         var acceptedByShard: [UInt64] = []
         var endedOutages: [Outage] = []
         var lastingOutages: [Outage] = []
+        var gaps: [DecisionGap] = []
         var lateLimitMs = Double.infinity
         var isSending = true
         var section: RunRecord.Section?
@@ -69,12 +70,15 @@ struct RunLoad {
                 state.accepted += tenth.accepted
             }
         }
-        configuration.shardFigures = { accepted, outages in
+        configuration.shardFigures = { accepted, outages, gaps in
             let long = outages.filter { $0.seconds >= RunRecord.doubtfulWaits.lowerBound }
             shared.state.withLock { state in
                 state.acceptedByShard = accepted
                 state.endedOutages += long.filter(\.isOver)
                 state.lastingOutages = long.filter { !$0.isOver }
+                state.gaps += gaps.filter {
+                    $0.before != $0.after || $0.end - $0.begin >= RunRecord.doubtfulWaits.lowerBound
+                }
             }
         }
         excuses = load.excuses
@@ -137,6 +141,7 @@ struct RunLoad {
     var accepted: UInt64 { shared.state.withLock { $0.accepted } }
     var acceptedByShard: [UInt64] { shared.state.withLock { $0.acceptedByShard } }
     var outages: [Outage] { shared.state.withLock { $0.endedOutages + $0.lastingOutages } }
+    var gaps: [DecisionGap] { shared.state.withLock { $0.gaps } }
 
     /// From now on, latencies count for this section too.
     func setSection(_ section: RunRecord.Section?) { shared.state.withLock { $0.section = section } }

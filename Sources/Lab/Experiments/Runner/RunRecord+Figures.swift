@@ -61,14 +61,19 @@ extension RunRecord {
         // A bank that fails stops no shard.
         guard faults.contains(where: { $0.kind != .bank }) else { return [] }
         let rows = Evaluation(self).rows.filter(\.isInjected)
-        let outages = Evaluation.Outages(rows.map { $0.stoppedShards.map(\.milliseconds) })
+        let failovers = Evaluation.Outages(rows.map(\.failoverTimes.values))
+        let resolution = rows.flatMap(\.failovers).compactMap(\.resolutionMs).max()
+        let outage = rows.flatMap(\.stoppedShards).map(\.milliseconds).max()
         let ofHTTPS = https.map { _ in rows.compactMap(\.httpsOutage?.milliseconds).max() ?? 0 }
         let recovery = rows.map { $0.recoveryTime ?? .infinity }.max()
         return [
             RunFigure("late payments", Double(tenths.map(\.overdue).reduce(0, +)), .low, Readable.whole),
-            RunFigure("median outage of a shard", outages.median, .low, Readable.milliseconds),
-            RunFigure("longest outage of a shard", outages.longest, .low, Readable.milliseconds),
+            RunFigure("median failover time", failovers.median, .low, Readable.milliseconds),
+            RunFigure("longest failover time", failovers.longest, .low, Readable.milliseconds),
+            RunFigure("resolution of a failover time", resolution, .low, Readable.milliseconds),
+            RunFigure("longest outage of a shard", outage, .low, Readable.milliseconds),
             RunFigure("longest outage of HTTPS", ofHTTPS, .low, Readable.milliseconds),
+            RunFigure("longest catch-up", rows.compactMap(\.catchUpTime).max(), .low, Readable.seconds),
             RunFigure("longest recovery time", recovery, .low, Readable.seconds),
         ] + moveFigures
     }

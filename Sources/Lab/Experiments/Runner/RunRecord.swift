@@ -55,9 +55,17 @@ package struct RunRecord: Codable, Sendable {
         }
 
         /// Whether an outage overlaps the fault or its healing, which lasts until the nodes have caught up.
-        package func owns(_ outage: Outage) -> Bool {
+        package func overlaps(_ outage: Outage) -> Bool {
             failure == nil && outage.overlaps(begin...max(begin, caughtUp ?? .infinity))
         }
+    }
+
+    /// The limits on times that a run does without. Those that its user has written always hold.
+    package enum Unlimited: String, Codable, Sendable {
+        /// The default limits on outages and on the p99.
+        case defaults
+        /// Also the limits on times of a built-in scenario.
+        case builtIn
     }
 
     /// The parts of a run with a p99 of their own, in `LoadResult.sectionP99Ms`.
@@ -154,8 +162,8 @@ package struct RunRecord: Codable, Sendable {
     /// All nodes, including any that joined or left during the run.
     package var nodes: [Node]
     package var shards: Int
-    /// Whether outages, latency and recovery time have no limits (`--unlimited`).
-    package var ignoresTimes = false
+    /// `nil` = the run was not given `--unlimited`.
+    package var unlimited: Unlimited?
     /// What was left out of the scenario for a cluster elsewhere, as a sentence.
     package var remark: String?
 
@@ -170,6 +178,8 @@ package struct RunRecord: Codable, Sendable {
     package var faults: [Fault] = []
     package var nodeSpans: [Span<NodeID>] = []
     package var leaderSpans: [Span<ShardID>] = []
+    /// `nil` = not measured.
+    package var leaderships: [Leadership]?
     /// The outages of all shards and of HTTPS, in the order of time, without the short waits that the baseline has too.
     package var outages: [Outage] = []
     /// An outage of fewer seconds may have been left out.
@@ -180,7 +190,7 @@ package struct RunRecord: Codable, Sendable {
     package var payeeWaits: [Span<ShardID>]?
     /// One for each second.
     package var memory: [Memory] = []
-    /// What the nodes logged within a second of the beginning or end of a fault.
+    /// What the nodes logged within a second of the beginning or end of a fault, and during the longest outages.
     package var logs: [LogLine] = []
 
     // MARK: - In all

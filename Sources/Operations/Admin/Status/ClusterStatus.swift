@@ -49,6 +49,8 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
         /// The shards whose replica on this node is incomplete: its sorted runs are missing or damaged, or it lacks old
         /// entries that another replica has. `nil` = none.
         package var lacksRuns: [ShardID]?
+        /// How many old log entries and records of sorted runs it still has to fetch. `nil` = none.
+        package var toFetch: UInt64?
         /// The shards in which its replica has not applied what the leader has committed. `nil` = none.
         package var catchingUp: [ShardID]?
         /// Why it leaves its clients to others. `nil` = it serves them, or does not respond.
@@ -89,6 +91,8 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
         package var openDays: [String]?
         /// The failover time of the shard's last change of leader; `nil` = not known.
         package var failoverMs: Double?
+        /// The newest transfer of leadership that a running replica has begun; `nil` = none.
+        package var handOver: NodeStatus.HandOver?
         /// True if the leader has been unable to decide for seconds; otherwise `nil`.
         package var isStalled: Bool?
         /// How far the leader is with windows and credits; `nil` without a leader, and for the directory.
@@ -234,6 +238,9 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
                 return shard.missingRunRecords != nil || others.contains { missing($0) < missing(report) }
             }.map { ShardID($0.id) }
             let catchingUp = own.filter { $0.isCatchingUp == true }.map { ShardID($0.id) }
+            let toFetch =
+                own.compactMap(\.missingRunRecords).reduce(0, +)
+                + UInt64(report?.missingEntries.map(\.entries).reduce(0, +) ?? 0)
             return Node(
                 id: node.id, pid: process?.pid, state: nodeState, city: node.city, dataCentre: node.dataCentre,
                 machine: node.machine,
@@ -242,7 +249,7 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
                     shard.notVoting.map { NotVoting(shard: ShardID(shard.id), reason: $0) }
                 },
                 accepted: report?.accepted, lag: nil, freeBytes: report?.freeBytes, disk: nil, faults: report?.faults,
-                speed: report?.speed, lacksRuns: lacking.isEmpty ? nil : lacking,
+                speed: report?.speed, lacksRuns: lacking.isEmpty ? nil : lacking, toFetch: toFetch > 0 ? toFetch : nil,
                 catchingUp: catchingUp.isEmpty ? nil : catchingUp, clientTrouble: report?.clientTrouble,
                 slowSyncMs: report?.slowSyncMs,
                 why: error?.state == nodeState && nodeState != .stopped && error != .timeout ? error?.description : nil)
@@ -317,7 +324,7 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
             replicas: replicas, absent: replicas.count < wanted.count ? wanted.filter { !replicas.contains($0) } : nil,
             directoryVersion: leader?.shard.directoryVersion ?? views.map(\.shard.directoryVersion).max() ?? 0,
             openDays: (followed ?? leader)?.shard.openDays, failoverMs: leader?.shard.failoverMs,
-            isStalled: leader?.shard.isStalled,
+            handOver: views.compactMap(\.shard.handOver).max { $0.term < $1.term }, isStalled: leader?.shard.isStalled,
             windows: leader?.shard.windows)
     }
 

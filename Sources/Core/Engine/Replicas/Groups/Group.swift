@@ -53,6 +53,8 @@ final class Group {
     var slowSince: MonotonicTime?
     /// When this replica has last tried to hand its leadership over, and with which handicaps.
     var lastTransfer = (at: MonotonicTime(0), handicaps: Handicaps())
+    /// The last transfer of leadership that this replica has begun, for the node's status.
+    var handOver: NodeStatus.HandOver?
     /// Since the last heartbeat.
     var appliedBytes = 0
     /// An entry of this replica's log that a peer has applied too. So this entry and all entries before it are
