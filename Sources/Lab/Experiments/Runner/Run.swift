@@ -209,6 +209,11 @@ final class Run {
         }
         seenSample = sample.time
         for position in faults.indices where !faults[position].isOver { try await watch(position, sample) }
+        // Nodes that the run has given up may still catch up, for example when another fault ends.
+        for (position, fault) in faults.enumerated() where fault.isOver && fault.record.caughtUp == nil {
+            guard fault.record.end != nil, !fault.record.nodes.isEmpty else { continue }
+            if sample.status.areBack(fault.record.nodes) { faults[position].record.caughtUp = sample.time }
+        }
         try await watchChanges()
         updateExcuses()
         if faults.allSatisfy(\.isOver), sample.status.nodes.allSatisfy({ $0.state == .stopped }) {
