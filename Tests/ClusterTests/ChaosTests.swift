@@ -52,6 +52,34 @@ extension TimedProcesses {
         #expect(outcome.json["safety"] as? String == "valid" && outcome.code == (hasLimit ? 1 : 0), "\(outcome)")
     }
 
+    @Test func everyLostLeaderHasAFailoverTimeAndAnOutageHasOneRow() throws {
+        let place = try LocalCluster()
+        defer { place.end() }
+        let scenario = """
+            version: 1
+            name: s
+            cluster: {nodes: 3, shards: 3}
+            load: {rate: 300, steady: 2s}
+            faults:
+              - {at: 2s, kill: 3, for: 6s}
+              - {at: 3s, clock: {node: 1, ahead: 200ms}, for: 4s}
+              - {at: 4s, partition: {from: 1, to: 2}, for: 3s}
+            expect: {kill: {outage: 2s}}
+            """
+        let arguments = ["chaos", "run", try place.file("s.yaml", scenario), "--out", "\(place.root)/run"]
+        let outcome = try place.launch([LocalCluster.binary()] + arguments + ["--unlimited", "--json"])
+            .wait(seconds: 180)
+        let rows = try #require(outcome.json["faults"] as? [[String: Any]], "\(outcome)")
+        let failovers = rows.map { $0["failoversMs"] as? [Double] ?? [] }
+        // Each node leads one shard. Without a quorum, no shard keeps its leader.
+        #expect(failovers.map(\.count) == [1, 0, 3] && failovers[2].allSatisfy { $0 > 2_900 }, "\(outcome)")
+        let reasons = outcome.json["reasons"] as? [String] ?? []
+        #expect(
+            outcome.code == 1 && reasons.first?.contains(/^fault 3 stopped.*that of fault 1$/) == true, "\(outcome)")
+        let story = outcome.json["story"] as? [String] ?? []
+        #expect(story.contains { $0.contains("leadership lost: no quorum replied") }, "\(outcome)")
+    }
+
     @Test(arguments: [("kill", 1), ("pause", 2)])
     func httpsStopsWithItsLastGateway(fault: String, count: Int) throws {
         let place = try LocalCluster()

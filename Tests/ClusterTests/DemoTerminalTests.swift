@@ -24,7 +24,8 @@ struct DemoTerminalTests {
         let lines = end.split(separator: "\n")
         #expect(lines.count <= 18 && end.hasPrefix("Suanpan demo") && lines.last == "exit 0", "\(end)")
         for text in [
-            "outage", "availability ", "needed authorisation", "their sum is CNY 0.00", "valid: ", "Start it again",
+            "failover in ", "availability ", "needed authorisation", "their sum is CNY 0.00", "valid: ",
+            "Start it again",
         ] {
             #expect(end.contains(text), "\(end)")
         }
