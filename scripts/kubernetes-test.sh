@@ -57,7 +57,7 @@ trap 'exit 130' INT TERM
 chart=(cluster/helm --set "image.repository=${IMAGE%:*},image.tag=${IMAGE##*:}")
 waiting=(--wait --wait-for-jobs --timeout 8m)
 demo=(suanpan "${chart[@]}" --set demo.enabled=true --set monitoring.dashboard=true --set networkPolicy.enabled=true)
-demo+=(--set backup.enabled=true --set export.enabled=true)
+demo+=(--set backup.enabled=true --set export.enabled=true --set node.allowFaults=true)
 suanpan() { kubectl exec suanpan-operator-0 -c operator -- suanpan "$@"; }
 oversight() { kubectl exec suanpan-export-0 -- suanpan oversight "$@"; }
 on_load() { kubectl exec -i load -- "$@"; }
@@ -103,14 +103,18 @@ END
     [ -z "${IS_OWN:-}" ] || quietly says "kubectl describe pod suanpan-node-" kubectl get prometheusrule -o json
 }
 
-# In the zone of node 1, which is never lost. The pod has a copy of the workspace.
-start_load() {
+# In the zone of node 1, which is never lost. The pod has a copy of the workspace, and may delete pods.
+start_load_pod() {
+    quietly kubectl create serviceaccount load
+    quietly kubectl create role load --resource pods --verb get,list,watch,delete
+    quietly kubectl create rolebinding load --role load --serviceaccount $namespace:load
     quietly kubectl create -f - <<END
 apiVersion: v1
 kind: Pod
 metadata: {name: load, labels: {app.kubernetes.io/name: suanpan, app.kubernetes.io/instance: suanpan}}
 spec:
   nodeSelector: {topology.kubernetes.io/zone: ${zones[0]}}
+  serviceAccountName: load
   terminationGracePeriodSeconds: 0
   securityContext: {runAsNonRoot: true, seccompProfile: {type: RuntimeDefault}}
   containers:
@@ -122,6 +126,20 @@ spec:
 END
     quietly kubectl wait --for=condition=Ready --timeout=5m pod/load
     kubectl exec suanpan-operator-0 -c operator -- tar -C /var/lib/suanpan -c workspace | on_load tar -C /tmp -x
+}
+
+# The scenario of docs/operating/kubernetes.md, with this computer's kubectl.
+delete_pod_in_scenario() {
+    local before
+    before=$(pods $nodes .metadata.uid)
+    on_load install -D /dev/stdin /tmp/bin/kubectl <"$(type -P kubectl)"
+    sed -n '/^```yaml/,/^```$/{/^```/!p}' docs/operating/kubernetes.md | quietly on_load tee /tmp/pod.yaml
+    on_load sh -c 'PATH=/tmp/bin:$PATH suanpan chaos run /tmp/pod.yaml --allow-commands --out /tmp/run' </dev/null
+    [ "$(pods $nodes .metadata.uid | grep -cvxF "$before")" = 1 ] || fail "the scenario has not replaced one pod"
+    await are_ready 3
+}
+
+start_load() {
     on_load bash -c 'suanpan load --rate 1000 --for 2h --mix transfers --journal /tmp/journal \
         --series /tmp/series.csv --json >/tmp/load.json 2>/tmp/load.log </dev/null & echo $! >/tmp/pid' </dev/null
     await second
@@ -361,6 +379,8 @@ quietly kubectl label namespace $namespace pod-security.kubernetes.io/enforce=re
 touch "$work/refusal"
 say "bad values are refused"; refuse_bad_values
 say "install"; install
+start_load_pod
+say "a chaos run deletes a pod"; delete_pod_in_scenario
 start_load
 step "kill the leader's pod" kill_leader
 step "restart all pods" restart_all

@@ -75,6 +75,17 @@ make_other_package() (
     dpkg-deb -Znone --build . "$home/other.deb" >/dev/null
 )
 
+freeze_over_ssh() {
+    local page=('Faults with your own tools' 1 operating/remote.md) before
+    before=$(of_nodes MainPID 1 2 3)
+    block "${page[@]}" >"$home/frozen.yaml"
+    refused 'run: ssh' operator 'suanpan chaos run frozen.yaml --dir .suanpan'
+    operator "$(block "${page[0]}" 2 "${page[2]}")"
+    quietly jq -e '.runs[0].faults[0] | .caughtUp and any(.evidence[]; endswith("unresponsive"))' \
+        "$home/frozen/run.json"
+    expect "the nodes' processes after one was frozen" "$before" "$(of_nodes MainPID 1 2 3)"
+}
+
 test_staging() {
     local load before machine
     start_machines 1 2 3 9
@@ -90,6 +101,7 @@ test_staging() {
     expect "changed by a second run" '' "$(changed_machines)"
     follow Settlement
     operator "$(block 'Test it')"
+    freeze_over_ssh
     await_settlement
 
     operator 'echo $$ >load.pid; exec suanpan load --rate 300 --for 1h --journal journal' >"$work/load" 2>&1 &

@@ -64,5 +64,5 @@ faults:
   - {after: 2, wait: 2s, kill: 1, for: 2s}
   - {after: 3, wait: 2s, kill: 2, for: 2s}
 END
-"$old" chaos run "$work/books.yaml" --out "$work/books" --unlimited
+"$old" chaos run "$work/books.yaml" --out "$work/books" --unlimited --allow-commands
 rm -rf "$work"

@@ -59,7 +59,7 @@ faults:
   - {after: 4, wait: 2s, restart: all}
 expect: {availability: 100%}
 END
-"$new" chaos run "$work/upgrade.yaml" --out "$work/run" --unlimited
+"$new" chaos run "$work/upgrade.yaml" --out "$work/run" --unlimited --allow-commands
 
 export SUANPAN_DIR=$work/cluster
 trap '"$new" cluster down >/dev/null 2>&1 || true' EXIT

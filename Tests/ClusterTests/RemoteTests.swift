@@ -73,16 +73,23 @@ extension TimedProcesses {
               - {at: 1s, partition: leader:busiest, for: 1s}
               - {after: 1, kill: leader:busiest, for: 500ms}
               - {after: 2, pause: 1, for: 1s}
+              - after: 2
+                for: 100ms
+                command:
+                  node: 2
+                  run: test "$SUANPAN_NODE_HOSTS ${SUANPAN_NODE_PIDS-unset}" = "node-2 unset"
+                  undo: "true"
 
             """)
-        let refused = try run("chaos", "run", scenario, "--out", "\(cluster.root)/run")
+        let words = ["chaos", "run", scenario, "--allow-commands", "--out", "\(cluster.root)/run"]
+        let refused = try start(words).wait(seconds: 120)
         #expect(refused.code == 78 && refused.error.contains("add --without 3"), "\(refused)")
-        let chaos = try run("chaos", "run", scenario, "--without", "3", "--out", "\(cluster.root)/run", "--json")
+        let chaos = try start(words + ["--without", "3", "--json"]).wait(seconds: 120)
         // On a busy machine the baseline may not be steady.
         #expect(Load.ends.contains(chaos.code) && chaos.json["lost"] as? Int == 0, "\(chaos)")
         let faults = chaos.json["faults"] as? [[String: Any]]
-        #expect(faults?.map { $0["injected"] as? Bool } == [true, true], "\(chaos)")
-        let downtimes = faults?.last?["downtimes"] as? [[String: Any]]
+        #expect(faults?.map { $0["injected"] as? Bool } == [true, true, true], "\(chaos)")
+        let downtimes = faults?.dropFirst().first?["downtimes"] as? [[String: Any]]
         #expect(downtimes?.map { $0["isOver"] as? Bool } == [true], "\(chaos)")
         #expect(chaos.out.contains("no audit has checked"), "\(chaos)")
 

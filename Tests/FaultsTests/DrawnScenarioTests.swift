@@ -98,8 +98,8 @@ struct DrawnScenarioTests {
     @Test func schedulesVary() {
         let scenarios = (1...200).map { Self.drawn(UInt64($0), .minority) }
         let steps = scenarios.flatMap(\.steps)
-        #expect(
-            Set(steps.map(\.fault.kind)) == Set(Fault.Kind.allCases.filter { ![.participant, .map].contains($0.part) }))
+        let kinds = Fault.Kind.allCases.filter { ![.participant, .map, .unknown].contains($0.part) }
+        #expect(Set(steps.map(\.fault.kind)) == Set(kinds))
         // Other nodes elect a leader after an election timeout of 150 to 600 ms.
         let freezes = steps.filter { $0.fault.kind == .pause }.map(\.seconds)
         #expect(freezes.contains { $0 < 0.15 } && freezes.contains { $0 > 0.6 })

@@ -41,6 +41,7 @@ struct FaultJSONTests {
         ("{}", "no fault is given", #"{"kill": "3"}"#),
         (#"["kill"]"#, "no fault is given", #"{"kill": "3"}"#),
         (#"{"kill": "3""#, "did not find expected", "mend"),
+        (#"{"command": {"node": "1", "run": "a", "undo": "b"}}"#, "only a scenario has", "yourself"),
         (#"{"kil": "3"}"#, "no fault 'kil'", "'kill'"),
         (#"{"kill": "everybody"}"#, "'everybody' is no target", "node numbers (3 or 3,4), all, random, city:NAME"),
         (#"{"kill": "3", "pause": "4"}"#, "'pause' is a second fault", "line of its own"),

@@ -30,6 +30,26 @@ struct ScenarioFileTests {
         #expect(error.remedy.contains(remedy), "\(error)")
     }
 
+    @Test(arguments: [
+        "true", "~", "kill -STOP $PIDS # now", #"echo "a: b", '{c}' [d] \ ${e} 算盘"#, "one\n\ttwo \n\n", " - a", "*",
+    ])
+    func aCommandIsWrittenAsItWasRead(line: String) throws {
+        let quoted = line.debugDescription.replacing(#"\'"#, with: "'")
+        let step = "{at: 5s, command: {node: [1, 2], run: \(quoted), undo: \(quoted), timeout: 2m}, for: 1s}"
+        // Two commands may hit a node at once.
+        let scenario = try read(Self.head + "faults: [\(step), \(step)]\nexpect: {command: {outage: 1s}}")
+        guard case .command(let target, let command) = scenario.steps[1].fault else { throw CancellationError() }
+        #expect(target.description == "1,2" && command.run == line && command.undo == line && command.timeout == 120)
+        #expect(try read(scenario.yaml) == scenario)
+    }
+
+    @Test func aWrongCommand() throws {
+        func step(_ keys: String) -> String { Self.head + "faults: [{at: 5s, command: \(keys), for: 1s}]" }
+        try check(step("▸{node: 1, run: a}"), "has no 'undo'", "add 'undo")
+        try check(step("▸{run: a, undo: b}"), "has no 'node'", "add 'node")
+        try check(step(#"{node: 1, run: ▸"rm x \e[2K\rls", undo: b}"#), "run has a control character", "remove it")
+    }
+
     @Test func everyFaultIsRead() throws {
         let scenario = try read(
             Self.head + """

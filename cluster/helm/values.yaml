@@ -41,6 +41,8 @@ node:
   nodeSelector: {}
   tolerations: []
   logFormat: text
+  # Lets an operator inject faults, and run 'suanpan chaos run'. Never for real money. Nodes read it when they start.
+  allowFaults: false
 
 gateway:
   # More than one need a store.

@@ -20,6 +20,7 @@ import SuanpanWorkspace
 package enum Program {
     package static func main() -> Never {
         UserProgram.reapIfAsked()
+        UserCommand.keepIfAsked()
         Supervisor.attachIfChild()
         Limits.check()
         TLSContext.keepLibraryAtExit()

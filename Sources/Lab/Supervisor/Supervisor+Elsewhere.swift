@@ -35,6 +35,8 @@ extension Supervisor {
 
 extension Fault.Kind {
     /// Whether only the supervisor of the nodes can inject it. Otherwise nodes inject it into themselves, or it hits
-    /// processes that the injecting command has started.
-    package var needsNodesHere: Bool { !isInsideNode && ![.kill, .bank, .decommission, .rebalance].contains(self) }
+    /// processes that the injecting command has started, or the user's own tools inject it.
+    package var needsNodesHere: Bool {
+        !isInsideNode && ![.kill, .bank, .decommission, .rebalance, .command].contains(self)
+    }
 }

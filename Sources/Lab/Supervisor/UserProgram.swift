@@ -36,7 +36,7 @@ package struct UserProgram: Sendable {
 
     /// The program can call `suanpan`, also if the user has typed its path. That folder comes last, so that its other
     /// programs hide none of the user's.
-    private static var searchPath: String {
+    static var searchPath: String {
         let inherited = getenv("PATH").map { String(cString: $0) } ?? "/bin:/usr/bin"
         return "\(inherited):\(FilePath(Supervisor.Program.own.path).removingLastComponent())"
     }
@@ -151,9 +151,17 @@ extension UserProgram {
                 if ended == program { code = status & 0x7F == 0 ? status >> 8 : 128 + status & 0x7F }
             }
         }
-        // The children of a killed process become ours.
-        while children().count(where: { kill($0, SIGKILL) == 0 }) > 0 { wait(nil) }
+        killDescendants()
         _exit(code ?? ExitStatus.failed)
+    }
+
+    /// In a reaper, the children of a killed process become its own. It gives up on one that is stuck in the kernel.
+    static func killDescendants() {
+        let deadline = ContinuousClock.now + .seconds(10)
+        while children().count(where: { kill($0, SIGKILL) == 0 }) > 0, ContinuousClock.now < deadline {
+            usleep(1_000)
+            while waitpid(-1, nil, WNOHANG) > 0 {}
+        }
     }
 
     /// Starts the program that this process's arguments name, with no signal blocked.

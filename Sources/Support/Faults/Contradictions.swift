@@ -81,7 +81,7 @@ extension Fault {
     /// Whether both faults affect the same target: they stop the same process, or disturb the same disk, clock or links
     /// in two ways. If nobody knows yet which nodes are meant, there is no contradiction.
     fileprivate func contradicts(_ other: Fault, in scenario: Scenario) -> Bool {
-        guard kind.part == other.kind.part else { return false }
+        guard kind.part == other.kind.part, kind.part != .unknown else { return false }
         return switch (scope, other.scope) {
         case (.nodes(let mine), .nodes(let theirs)): mine.meets(theirs, in: scenario)
         case _ where stoppedGateway != nil: stoppedGateway == other.stoppedGateway

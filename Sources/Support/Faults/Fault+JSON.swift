@@ -19,6 +19,9 @@ extension Fault {
         guard kind != .day else {
             throw value.error("only a scenario has the fault 'day'", "type 'suanpan window calendar open-next' instead")
         }
+        guard kind != .command else {
+            throw value.error("only a scenario has the fault 'command'", "type the command yourself instead")
+        }
         let block = try value.block("the fault", keys: [kind.name])
         // Nobody knows here which nodes exist, and how much traffic the links have.
         let reader = FaultFormat(cluster: nil, rate: 0)

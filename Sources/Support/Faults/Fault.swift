@@ -53,6 +53,18 @@ package enum Fault: Codable, Hashable, Sendable {
     case recover(fromBackup: Bool)
     /// The cluster activates the version of its nodes' program.
     case upgrade
+    /// The user's own tools do something to these nodes. Only a chaos run executes them, if its user allows it.
+    case command(Target, Command)
+
+    /// Two command lines for `/bin/sh`.
+    package struct Command: Codable, Hashable, Sendable {
+        static let usualTimeout = 60.0
+
+        package var run: String
+        package var undo: String
+        /// After so many seconds, either of them counts as hung, and is killed.
+        package var timeout = usualTimeout
+    }
 
     /// Where a link fault has an effect.
     package enum Links: Codable, Hashable, Sendable {
@@ -95,7 +107,7 @@ package enum Fault: Codable, Hashable, Sendable {
         case kill, pause, powerOff, partition, slow, reset, disk, clock, restart, wipe, bank, centralBank, gateway, day
         case pauseGateway, loseResponse, delayResponse, repeatEvents, refuseRequest
         case addNode = "add-node"
-        case decommission, rebalance, recover, upgrade
+        case decommission, rebalance, recover, upgrade, command
 
         /// The name in scenarios, commands and reports, as in `power-off` or `kill gateway`.
         package var name: String {
@@ -119,6 +131,7 @@ package enum Fault: Codable, Hashable, Sendable {
             case .bank, .centralBank, .gateway, .day: .participant
             case .pauseGateway, .loseResponse, .delayResponse, .repeatEvents, .refuseRequest: .participant
             case .addNode, .decommission, .rebalance, .recover, .upgrade: .map
+            case .command: .unknown
             }
         }
 
@@ -140,7 +153,11 @@ package enum Fault: Codable, Hashable, Sendable {
         package var stopsLeaders: Bool { part == .process && self != .restart }
     }
 
-    package enum Part: Sendable { case process, links, disk, clock, participant, map }
+    package enum Part: Sendable {
+        case process, links, disk, clock, participant, map
+        /// Only the user knows what a command breaks. So it contradicts no other fault.
+        case unknown
+    }
 
     /// Where a fault is.
     package enum Scope: Hashable, Sendable {
@@ -178,6 +195,7 @@ package enum Fault: Codable, Hashable, Sendable {
         case .rebalance: (.rebalance, .cluster)
         case .recover: (.recover, .cluster)
         case .upgrade: (.upgrade, .cluster)
+        case .command(let target, _): (.command, .nodes(target))
         }
     }
 
@@ -203,6 +221,7 @@ package enum Fault: Codable, Hashable, Sendable {
         case .restart(let target, let program): .restart(try new(target), program: program)
         case .wipe(let target): .wipe(try new(target))
         case .decommission(let target): .decommission(try new(target))
+        case .command(let target, let command): .command(try new(target), command)
         case .bank, .centralBank, .gateway, .pauseGateway, .insideGateways, .day: self
         case .addNode, .rebalance, .recover, .upgrade: self
         }

@@ -30,7 +30,7 @@ struct FaultFormat {
         case .restart:
             guard value.keys != nil else { return .restart(try target(value)) }
             let block = try value.block("'restart'", keys: ["node", "program"])
-            return .restart(try target(try block.required("node")), program: try block["program"]?.text("program"))
+            return .restart(try target(try block.required("node")), program: try block["program"]?.code("program"))
         case .wipe: return .wipe(try target(value))
         case .partition: return .partition(try links(value, kind))
         case .reset: return .reset(try links(value, kind))
@@ -67,6 +67,12 @@ struct FaultFormat {
             _ = try value.choice("upgrade", of: ["all"])
             return .upgrade
         case .recover: return .recover(fromBackup: try value.choice("recover", of: ["replicas", "backup"]) == "backup")
+        case .command:
+            let block = try value.block("'command'", keys: ["node", "run", "undo", "timeout"])
+            let command = Fault.Command(
+                run: try block.required("run").code("run"), undo: try block.required("undo").code("undo"),
+                timeout: try block["timeout"]?.seconds("timeout") ?? Fault.Command.usualTimeout)
+            return .command(try target(try block.required("node")), command)
         }
     }
 
@@ -301,6 +307,10 @@ extension FaultFormat {
             guard fault.delay > 0 else { return [.init(name, count), end] }
             return [.init(name, Node(line: [.init("count", count), .init("delay", fault.delay.timeText)])), end]
         case .day: return [.init(name, "next"), end]
+        case .command(let target, let command):
+            let lines = [Node.Field("run", command.run), .init("undo", command.undo)]
+            let timeout = Node.Field("timeout", command.timeout.timeText)
+            return [.init(name, Node(line: [.init("node", node(target))] + lines + [timeout])), end]
         }
     }
 

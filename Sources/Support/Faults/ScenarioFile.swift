@@ -86,7 +86,7 @@ package enum ScenarioFile {
             "'cluster'",
             keys: ["nodes", "cities", "shards", "replicas", "latency", "cpus", "nodes-per-machine", "program"])
         var cluster = Scenario.Cluster()
-        cluster.program = try block["program"]?.text("program")
+        cluster.program = try block["program"]?.code("program")
         cluster.nodesPerMachine = try block["nodes-per-machine"]?.number(
             "nodes-per-machine", in: 1...Limits.maximumNodes)
         if let cities = block["cities"] {
@@ -232,6 +232,13 @@ extension YAMLValue {
 
     func choice<Word: CaseIterable & RawRepresentable<String>>(_ what: String) throws(ConfigurationError) -> Word {
         Word(rawValue: try choice(what, of: Word.allCases.map(\.rawValue)))!
+    }
+
+    /// Reads what is to be executed. Whoever allows that must be able to see all of it.
+    func code(_ what: String) throws(ConfigurationError) -> String {
+        let text = try text(what)
+        guard text.contains(where: { $0.isInvisible && $0 != "\n" && $0 != "\t" }) else { return text }
+        throw error("\(what) has a control character", "remove it, or let 'printf' make it")
     }
 
     /// Reads a time such as `800ms`, `5s` or `2m`. The result has whole milliseconds.

@@ -21,6 +21,11 @@ extension Character {
         0xFF01...0xFF60, 0xFFE0...0xFFE6, 0x20000...0x3FFFD,
     ]
 
+    /// Whether it steers a terminal or the direction of the text, instead of showing something.
+    package var isInvisible: Bool {
+        unicodeScalars.contains { [.control, .format].contains($0.properties.generalCategory) }
+    }
+
     fileprivate var displayWidth: Int {
         guard let first = unicodeScalars.first, first.value >= 0x1100 else { return 1 }
         return first.properties.isEmojiPresentation || Self.wide.contains { $0.contains(first.value) } ? 2 : 1

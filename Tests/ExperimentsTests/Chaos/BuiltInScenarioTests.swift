@@ -9,7 +9,8 @@ struct BuiltInScenarioTests {
         let scenarios = Scenario.builtIn
         #expect(scenarios.map(\.name).contains("leader-killed-under-load"))
         // An upgrade needs a second program. In place of the faults inside a gateway, `integration` has traps.
-        let kinds = Fault.Kind.allCases.filter { $0 != .upgrade && !$0.isInsideGateway }
+        let kinds = Fault.Kind.allCases.filter { $0 != .upgrade && $0 != .command && !$0.isInsideGateway }
+        #expect(throws: Never.self) { for scenario in scenarios { try scenario.requireNoCommands() } }
         #expect(Set(scenarios.flatMap(\.steps).map(\.fault.kind)) == Set(kinds))
     }
 

@@ -47,6 +47,9 @@ data:
     key: node-{{ $id }}.key
     authority: ca.pem
     revoked: revoked.pem
+    {{- if $.Values.node.allowFaults }}
+    allowFaults: true
+    {{- end }}
 ---
 # One for each node: only so can a pod have its own zone and its own Secret.
 apiVersion: apps/v1

@@ -141,6 +141,7 @@ struct BenchCommand: AsyncParsableCommand {
         guard scenario.cluster != nil else {
             throw Failure.usage("--case '\(name)' has no cluster: add for example 'cluster: {nodes: 3, shards: 6}'")
         }
+        try scenario.requireNoCommands()
         if let duration { scenario.resize(toSeconds: duration.seconds) }
         if let kills { scenario.resize(toKills: kills) }
         if let payments, scenario.load.stored != nil { scenario.load.stored = payments }

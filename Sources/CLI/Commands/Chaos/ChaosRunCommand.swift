@@ -21,6 +21,8 @@ struct ChaosRunCommand: AsyncParsableCommand {
             faults. Queries replace the audit, and a killed node is down until its service manager starts it. A \
             scenario that does not fit is refused: nodes cannot be paused, powered off, restarted or wiped there.
 
+            A 'command' step injects a fault with your own tools, such as ssh or kubectl. It needs --allow-commands.
+
             There are two verdicts. Safety fails if a payment or notification is lost or duplicated, if books differ, \
             or if a shard does not recover. Service fails if 'expect' is missed. While a shard has its quorum, it also \
             fails with an outage over 5 s, a p99 over 5 s, or an availability under 99%.
@@ -29,9 +31,9 @@ struct ChaosRunCommand: AsyncParsableCommand {
             verdict compares its journal with the ledger: see docs/reference/journal.md. The scenario 'integration' \
             sets a trap for each rule, and also runs on the cluster in --dir.
 
-            Exit codes: 0 all valid, 1 any failed, 2 unknown (the audit was incomplete), 3 inconclusive (the \
-            machine did not carry the baseline, a written fault left no evidence, or your program missed a trap or \
-            wrote no journal), 130 interrupted.
+            Exit codes: 0 all valid, 1 any failed, 2 unknown (the audit was incomplete, or a command failed), 3 \
+            inconclusive (the machine did not carry the baseline, a written fault left no evidence, or your program \
+            missed a trap or wrote no journal), 130 interrupted.
 
             Examples:
               suanpan chaos run --seed 7 --for 30s --dry-run > my-scenario.yaml
@@ -51,6 +53,7 @@ struct ChaosRunCommand: AsyncParsableCommand {
     var out: String?
     @Flag(help: "Keep the cluster and the journal of all payments, even if the run is valid.") var keep = false
     @Flag(help: "Add the traps that kill your program, and start it again.") var crash = false
+    @Flag(help: "Let the scenario execute its shell commands and programs. Read them first.") var allowCommands = false
     @Flag(help: "Only check the scenario, and print it as a file that you can edit.") var dryRun = false
     @OptionGroup var output: EvaluationOutput
     @Argument(parsing: .postTerminator, help: "Your program, and its arguments.") var program: [String] = []
@@ -117,12 +120,14 @@ struct ChaosRunCommand: AsyncParsableCommand {
     private func chaosRun(
         _ scenario: Scenario, in directory: String?, log: @escaping Testbed.Log
     ) async throws -> ChaosRun {
+        if !allowCommands { try scenario.requireNoCommands() }
         var run =
             (location.dir != nil || scenario.cluster == nil) && isElsewhere
             ? try await ChaosRun(scenario, program: program, in: directory, elsewhere: location.workspace)
             : try ChaosRun(scenario, program: program, in: directory)
         run.log = log
         if unlimited { run.unlimited = Scenario.builtIn.contains { $0.name == file } ? .builtIn : .defaults }
+        run.allowsCommands = allowCommands
         // The data of many clusters would fill the disk. Only a failure is worth that.
         if count != nil { run.keeps = [.failed] }
         if keep { run.keeps = Set(Verdict.allCases) }

@@ -28,6 +28,8 @@ package struct ChaosRun: Sendable {
     /// Gets a line for every second, and for every fault that begins or ends.
     package var log: Testbed.Log = { _ in }
     package var unlimited: RunRecord.Unlimited?
+    /// See `Experiment.allowsCommands`.
+    package var allowsCommands = false
     private let scenario: Scenario
     private let program: [String]
     private var remark: String?
@@ -96,6 +98,7 @@ package struct ChaosRun: Sendable {
             experiment.program = ProgramRun.Settings(command: program, journal: journal) { log("    \($0)") }
         }
         experiment.checksBooks = true
+        experiment.allowsCommands = allowsCommands
         experiment.progress = { log($0.text) }
         do {
             if !scenario.load.isIdle { log(LoadInterval.heading) }
@@ -115,7 +118,7 @@ package struct ChaosRun: Sendable {
 
     private func write(_ record: inout RunRecord, flag: String) throws -> Verdict {
         let file = "\(directory)/scenario.yaml"
-        record.command = "suanpan chaos run \(file.shellWord)\(flag)\(record.program?.commandSuffix ?? "")"
+        record.command = "suanpan chaos run \(file.shellWord)\(flag)\(record.commandSuffix)"
         let evaluation = Evaluation(record)
         try FileStore.replace("\(directory)/run.json", with: JSON.text(RunFile(runs: [record])))
         try FileStore.replace(file, with: record.scenario.yaml)

@@ -52,7 +52,7 @@ extension Evaluation {
         /// What has failed around the payments.
         private static func failures(_ run: RunRecord) -> [Finding] {
             var texts = run.failures
-            if let outage = run.lastingOutage, !run.scenario.mayStop {
+            if let outage = run.lastingOutage, !run.scenario.mayStop, !run.hasFailedUndo {
                 texts.append("the cluster did not recover after the last fault: \(outage)")
             }
             if let repeats = run.repeats, repeats.same < repeats.sent {
@@ -107,6 +107,7 @@ extension Evaluation {
                     Finding(.unknown, "payments without an outcome, even after a query: \(run.unknown.grouped)"))
             }
             for row in rows {
+                findings += row.fault.commandFailures.map { Finding(.unknown, $0, fault: row.number) }
                 guard let why = row.fault.failure else { continue }
                 findings.append(Finding(.unknown, "could not be injected: \(why)", fault: row.number))
             }

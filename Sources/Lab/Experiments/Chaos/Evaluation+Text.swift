@@ -45,7 +45,7 @@ extension Evaluation {
         }
         if let story { facts += zip(["worst shard"] + story.lines.map { _ in "" }, story.lines).map { [$0, $1] } }
         if verdict != .valid {
-            facts.append(["rerun", repetition(of: directory) + flag + (run.program?.commandSuffix ?? "")])
+            facts.append(["rerun", repetition(of: directory) + flag + run.commandSuffix])
         }
         facts += [
             ["report", "\(directory)/report.html".shellWord],

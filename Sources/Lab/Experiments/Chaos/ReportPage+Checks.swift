@@ -31,7 +31,7 @@ extension ReportPage {
         let audit = run.audit
         let outcomes = (audit?.acknowledged ?? 0).counted("outcome")
         let agree = audit.flatMap { $0.verdict == .unknown ? nil : $0.verdict == .valid }
-        let isLive = run.interrupted ? nil : run.lastingOutage == nil
+        let isLive = run.interrupted || run.hasFailedUndo ? nil : run.lastingOutage == nil
         let gateways = (run.scenario.gateways == nil ? [] : GatewayCheck.Invariant.allCases).map { invariant in
             let check = run.gateways
             let sent = run.gateways?.sent ?? 0

@@ -29,6 +29,8 @@ package struct Experiment: Sendable {
             return switch self {
             case .second(let second, _): second.text
             case .began(let fault): line(fault, at: fault.begin, "begins: \(fault.text)")
+            case .ended(let fault) where !fault.commandFailures.isEmpty:
+                fault.commandFailures.map { line(fault, at: fault.end, $0) }.joined(separator: "\n")
             case .ended(let fault):
                 line(fault, at: fault.end, (["ends"] + (fault.downtimes ?? []).map(\.text)).joined(separator: "; "))
             case .over(let fault) where fault.kind.part == .map:
@@ -51,6 +53,8 @@ package struct Experiment: Sendable {
     /// Whether the record has `books`, and the audit covers the notifications. It needs a cluster of its own, and costs
     /// the subscribers some time.
     package var checksBooks = false
+    /// Whether the user has allowed the scenario to execute its commands and programs.
+    package var allowsCommands = false
     /// Changes the load's configuration after all other settings are applied.
     package var configure: @Sendable (inout LoadConfiguration) -> Void = { _ in }
     /// Called ten times a second with the `RunRecord` so far, which has its tenths and faults. `true` ends the load.
@@ -108,6 +112,7 @@ package struct Experiment: Sendable {
     private func check() async throws {
         let workspace = testbed.workspace
         try scenario.requirePayer(hasProgram: program != nil)
+        if !allowsCommands { try scenario.requireNoCommands() }
         // For a cluster elsewhere, see `Scenario.fitted(toElsewhere:)`.
         guard !testbed.isOwn, !testbed.isElsewhere else { return }
         guard scenario.banks != .instant, scenario.windows == nil, scenario.gateways == nil else {

@@ -4,7 +4,7 @@ extension Fault.Kind {
     /// What a report calls this kind of step where it names no target.
     var noun: String {
         switch self {
-        case .kill, .pause, .partition, .restart, .wipe: rawValue
+        case .kill, .pause, .partition, .restart, .wipe, .command: rawValue
         case .powerOff: "power-off"
         case .slow: "slow links"
         case .reset: "connection resets"

@@ -11,6 +11,8 @@ import SuanpanWorkspace
 struct InjectedFault {
     private(set) var active: ActiveFault
     var record: RunRecord.Fault
+    /// The user's command, if the step has one.
+    let command: UserCommand?
     /// Whether everything that the fault has broken has caught up, or has run out of time to do so.
     var isOver = false
     /// `nil` = nobody waits for its nodes yet.
@@ -21,6 +23,9 @@ struct InjectedFault {
     var heldWindow = WindowID.zero
     /// The most that the counters of its nodes have grown, by what they count.
     private var counted: [String: UInt64] = [:]
+    /// In how many samples in a row each node was down that no step names.
+    private var unexplained: [NodeID: Int] = [:]
+    private let downBefore: [NodeID]
     /// The state of the nodes and processes just before the fault.
     private let before: [ClusterStatus.Node]
     private let processes: [ChildStatus]
@@ -30,11 +35,13 @@ struct InjectedFault {
     ///   - status: the cluster just before the fault.
     init(
         _ step: Scenario.Step, _ active: ActiveFault, _ status: ClusterStatus, _ children: [ChildStatus],
-        _ clock: RunClock
+        _ clock: RunClock, command: UserCommand?
     ) {
         let kind = step.fault.kind
         self.active = active
+        self.command = command
         before = status.nodes.filter { active.nodes.contains($0.id) }
+        downBefore = status.nodes.filter { $0.state == .stopped }.map(\.id)
         processes = children.filter { child in
             child.isRunning && (active.holds.contains(child.name) || child.node.map(active.nodes.contains) == true)
         }
@@ -42,7 +49,7 @@ struct InjectedFault {
         let text = active.text(lasting: step.seconds, led: led)
         record = RunRecord.Fault(
             number: step.number, kind: kind, text: text, mechanism: active.way, nodes: active.nodes,
-            begin: clock.seconds(at: active.since))
+            begin: clock.seconds(at: command?.state.began ?? active.since))
         plannedEnd = record.begin + step.seconds
         // Nobody here can see their processes. The fault has begun only because their connections have ended.
         if kind == .kill, status.isElsewhere == true {
@@ -74,6 +81,37 @@ struct InjectedFault {
         processes.filter { old in children.contains { $0.pid == old.pid && $0.isRunning } }.compactMap(\.node)
     }
 
+    /// The processes from before the fault that have ended, and have no successor.
+    func ended(among children: [ChildStatus]) -> [ChildStatus] {
+        processes.filter { old in children.contains { $0.pid == old.pid && !$0.isRunning } }
+    }
+
+    // MARK: - The user's commands
+
+    /// Takes the states of its nodes as evidence. Returns the other nodes that have just proved to be down.
+    ///
+    /// - Parameter named: the nodes that may be down.
+    mutating func followCommand(_ status: ClusterStatus, named: [NodeID]) -> [NodeID] {
+        for node in now(status) where node.state != .running {
+            let seen = "node \(node.id): \(node.state.rawValue)"
+            if !record.evidence.contains(seen) { record.evidence.append(seen) }
+        }
+        // One lost connection to another machine proves nothing.
+        let down = status.nodes.filter { $0.state == .stopped && !(named + downBefore).contains($0.id) }.map(\.id)
+        unexplained = Dictionary(uniqueKeysWithValues: down.map { ($0, unexplained[$0, default: 0] + 1) })
+        return down.filter { unexplained[$0] == 2 }
+    }
+
+    /// Call this when the undoing has ended. If it has failed, the fault never ends.
+    mutating func noteUndoing(_ clock: RunClock) {
+        guard let state = command?.state else { return }
+        // No status shows what a tool has done to a link or a processor.
+        if state.hasSucceeded { record.evidence.append("command exited with code 0") }
+        record.runFailure = state.runFailure
+        record.undoFailure = state.undoFailure
+        if state.undoFailure == nil { record.end = state.ended.map(clock.seconds) } else { isOver = true }
+    }
+
     // MARK: - Evidence that the fault was there
 
     /// Call this just before the fault ends.
@@ -98,7 +136,7 @@ struct InjectedFault {
         case .disk:
             count(\.delayedOperations, "delayed disk operation", status)
             count(\.failedOperations, "failed disk operation", status)
-        case .clock, .process, .participant, .map: break
+        case .clock, .process, .participant, .map, .unknown: break
         }
     }
 

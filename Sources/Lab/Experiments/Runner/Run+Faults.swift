@@ -41,7 +41,8 @@ extension Run {
             timeline.finish(step.number, at: clock.now)
             return try await miss(step, "\(error)")
         }
-        let injected = InjectedFault(fixed, active, status, children, clock)
+        let command = try await startCommand(of: fixed.fault, on: nodes, children)
+        let injected = InjectedFault(fixed, active, status, children, clock, command: command)
         if active.kind == .powerOff { sampler.powerOff(active.nodes) }
         if active.kind == .day { await parties.gateways?.beginNextDay() }
         faults.append(injected)
@@ -55,6 +56,8 @@ extension Run {
         guard let position = faults.firstIndex(where: { $0.record.number == number }) else { return }
         // Only its service manager can start the node. `watch` sees when it does.
         guard faults[position].record.downtimes == nil else { return }
+        // The undoing may take long. `watch` sees its end.
+        if let command = faults[position].command { return command.undo() }
         await collectEvidence(position)
         do {
             try await supervisor.end(faults[position].active)
@@ -73,12 +76,14 @@ extension Run {
     func heal() async {
         let open = faults.indices.filter { faults[$0].record.end == nil && faults[$0].record.downtimes == nil }
         guard !open.isEmpty else { return }
-        for position in open { await collectEvidence(position) }
+        let injected = open.filter { faults[$0].command == nil }
+        for position in injected { await collectEvidence(position) }
+        await abortCommands()
         do {
             // After an interruption, a cluster made for this run is stopped instead of healed. Stopping ends its faults
             // without starting any node.
             if !record.interrupted || !testbed.isOwn { try await supervisor.heal() }
-            for position in open { noteEnd(position) }
+            for position in injected { noteEnd(position) }
         } catch {
             record.lastingOutage = "the faults could not be ended: \(error)"
         }
@@ -86,6 +91,7 @@ extension Run {
 
     /// Finds out whether a fault is over.
     func watch(_ position: Int, _ sample: ClusterSampler.Sample) async throws {
+        try await watchCommand(position, sample)
         let fault = faults[position].record
         let active = faults[position].active
         if testbed.isElsewhere { faults[position].followElsewhere(sample, clock) }

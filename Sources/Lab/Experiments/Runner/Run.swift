@@ -130,6 +130,7 @@ final class Run {
             record.interrupted = Task.isShuttingDownGracefully
             return try await finish()
         } catch {
+            await abortCommands()
             for change in changes { await change.cancel() }
             await load.cancel()
             throw error

@@ -42,6 +42,9 @@ package struct RunRecord: Codable, Sendable {
         package var payments: [String]?
         /// For a kill on other machines: how long each node was down.
         package var downtimes: [Downtime]?
+        /// For the user's commands: how the one has failed or hung, and how the other has, with their last output.
+        package var runFailure: String?
+        package var undoFailure: String?
 
         package init(
             number: Int, kind: SuanpanFaults.Fault.Kind, text: String, mechanism: String, nodes: [NodeID], begin: Double
@@ -52,6 +55,12 @@ package struct RunRecord: Codable, Sendable {
             self.mechanism = mechanism
             self.nodes = nodes
             self.begin = begin
+        }
+
+        /// Each of them continues `fault 5 …`.
+        var commandFailures: [String] {
+            [runFailure.map { "had a failed command: \($0)" }, undoFailure.map { "was not undone: \($0)" }]
+                .compactMap { $0 }
         }
 
         /// Whether an outage overlaps the fault or its healing, which lasts until the nodes have caught up.
@@ -243,6 +252,8 @@ package struct RunRecord: Codable, Sendable {
 
     package var name: String { scenario.name }
     package var seed: UInt64? { scenario.seed }
+    /// Whether the run ended early, because the user's command could not undo a fault. The cluster had no chance then.
+    var hasFailedUndo: Bool { faults.contains { $0.undoFailure != nil } }
     /// The offered load, in payments per second. A load without a rate offers what the cluster takes.
     package var rate: Int { scenario.load.rate ?? Int(load.offeredRate) }
 }

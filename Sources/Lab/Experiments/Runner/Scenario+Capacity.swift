@@ -45,6 +45,8 @@ extension Scenario {
     private var trial: Scenario {
         var trial = self
         trial.steps = []
+        // The testbed has started it already.
+        trial.cluster?.program = nil
         trial.gateways = nil
         trial.load.rate = nil
         trial.load.percent = nil

@@ -43,6 +43,13 @@ extension ActiveFault {
             self.init(kind: fault.kind, nodes: [], text: text, insideGateways: inside)
         // The experiment changes the day itself.
         case .day: self.init(kind: .day, nodes: [], text: "change of the business day")
+        // The experiment also executes the command. It may end the processes, as a failing disk does.
+        case .command(let target, let command):
+            let nodes = try target.nodes(in: status)
+            let line = command.run.split(whereSeparator: \.isWhitespace).joined(separator: " ").shortened(to: 60)
+            self.init(
+                kind: .command, nodes: nodes, text: "command `\(line)` on \(nodes.named)",
+                holds: nodes.map { Child.node($0).name })
         case .addNode, .decommission, .rebalance, .recover, .upgrade:
             throw .usage("'\(fault.kind.name)' cannot be healed: type 'suanpan admin \(fault.kind.name)'")
         case .partition(.clients(let target)):
@@ -96,7 +103,9 @@ extension ActiveFault {
     /// - Parameter led: how many shards its nodes led just before it.
     package func text(lasting seconds: Double, led: Int) -> String {
         var parts = [text]
-        if kind.stopsLeaders { parts.append("which led \(led == 0 ? "no shard" : led.counted("shard"))") }
+        if kind.stopsLeaders || kind == .command {
+            parts.append("which led \(led == 0 ? "no shard" : led.counted("shard"))")
+        }
         // A leader that is paused for a moment only is not replaced. So the reader must know the time.
         if ![.kill, .wipe, .restart, .gateway, .day].contains(kind), insideGateways?.count == nil {
             parts.append("for \(duration(seconds: seconds))")

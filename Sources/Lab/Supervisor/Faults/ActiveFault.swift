@@ -51,6 +51,7 @@ package struct ActiveFault: Codable, Hashable, Sendable {
         case .participant where action != nil: "signal"
         case .participant: kind.isInsideGateway ? "gateway" : "simulation"
         case .map: "cluster map"
+        case .unknown: "command"
         }
     }
 
