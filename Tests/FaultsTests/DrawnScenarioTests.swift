@@ -51,7 +51,7 @@ struct DrawnScenarioTests {
             case .ring: targets = []
             }
         case .bank, .centralBank, .gateway, .day, .addNode, .decommission, .rebalance, .recover, .upgrade: targets = []
-        case .pauseGateway, .insideGateways: targets = []
+        case .pauseGateway, .insideGateways, .command: targets = []
         }
         // Several nodes, or all of them, are more than one victim.
         let single = targets.filter { target in

@@ -126,7 +126,7 @@ extension UserCommand {
         report()
         // Nothing of a command that has failed may work against the undoing.
         if !state.hasSucceeded { UserProgram.killDescendants() }
-        while state.hasSucceeded, !shell.wait(for: POLLIN) {}
+        while state.hasSucceeded, !shell.wait(for: POLLIN, milliseconds: -1) {}
         state.undoFailure = shell.run(CommandLine.arguments[2], mayAbort: false)
         state.ended = Clocks.wall()
         UserProgram.killDescendants()
@@ -151,13 +151,15 @@ extension UserCommand {
 
         /// Returns what has gone wrong. The caller kills what still runs.
         mutating func run(_ command: String, mayAbort: Bool) -> String? {
+            // The pipe may still have output of the command before.
+            _ = wait(for: nil, milliseconds: 0)
             output = []
             guard let shell = spawn(command) else { return "/bin/sh cannot be started" }
             let deadline = ContinuousClock.now + .seconds(timeout)
             var status: Int32 = 0
             // The orphans of a command are this process's children too.
             while waitpid(-1, &status, WNOHANG) != shell {
-                isAborted = wait(for: mayAbort ? POLLHUP : nil)
+                isAborted = wait(for: mayAbort ? POLLHUP : nil, milliseconds: 5)
                 if isAborted { return nil }
                 if ContinuousClock.now > deadline { return withOutput("did not end within \(timeout.timeText)") }
             }
@@ -165,13 +167,13 @@ extension UserCommand {
             return withOutput("\(status & 0x7F == 0 ? Ending.exited(status >> 8) : .signalled(status & 0x7F))")
         }
 
-        /// Reads output for a moment. Returns whether the socket has this event.
-        mutating func wait(for event: Int32?) -> Bool {
+        /// Waits for output, or for this event of the socket. Returns whether the event has come.
+        mutating func wait(for event: Int32?, milliseconds: Int32) -> Bool {
             var files = [
                 pollfd(fd: outputPipe[0], events: Int16(POLLIN), revents: 0),
                 pollfd(fd: event == nil ? -1 : STDIN_FILENO, events: Int16(event ?? 0), revents: 0),
             ]
-            Glibc.poll(&files, 2, event == POLLIN ? -1 : 5)
+            Glibc.poll(&files, 2, milliseconds)
             if files[0].revents != 0 {
                 var bytes = [UInt8](repeating: 0, count: 65_536)
                 let count = read(outputPipe[0], &bytes, bytes.count)
@@ -181,7 +183,7 @@ extension UserCommand {
         }
 
         private mutating func withOutput(_ ending: String) -> String {
-            _ = wait(for: nil)
+            _ = wait(for: nil, milliseconds: 0)
             let words = String(decoding: output, as: UTF8.self).split { $0.isWhitespace || $0.isInvisible }
             let cut = output.count == Self.keptBytes ? "…" : ""
             return "it \(ending)" + (words.isEmpty ? "" : ", and printed: \(cut)\(words.joined(separator: " "))")

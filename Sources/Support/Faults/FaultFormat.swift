@@ -308,9 +308,12 @@ extension FaultFormat {
             return [.init(name, Node(line: [.init("count", count), .init("delay", fault.delay.timeText)])), end]
         case .day: return [.init(name, "next"), end]
         case .command(let target, let command):
-            let lines = [Node.Field("run", command.run), .init("undo", command.undo)]
-            let timeout = Node.Field("timeout", command.timeout.timeText)
-            return [.init(name, Node(line: [.init("node", node(target))] + lines + [timeout])), end]
+            func script(_ text: String) -> Node { Node(text, .implicit, text.contains("\n") ? .literal : .any) }
+            let fields: [Node.Field] = [
+                .init("node", node(target)), .init("run", script(command.run)), .init("undo", script(command.undo)),
+                .init("timeout", command.timeout.timeText),
+            ]
+            return [end, .init(name, Node(fields, style: .block))]
         }
     }
 

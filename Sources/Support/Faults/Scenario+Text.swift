@@ -73,7 +73,8 @@ extension Scenario.Step {
             case .at(let seconds): [.init("at", seconds.timeText)]
             case .after(let earlier): [.init("after", earlier), .init("wait", wait > 0 ? wait.timeText : nil)]
             }
-        return Node(line: begin + FaultFormat.fields(of: fault, seconds: seconds))
+        let style: Node.Mapping.Style = fault.kind == .command ? .block : .flow
+        return Node(begin + FaultFormat.fields(of: fault, seconds: seconds), style: style)
     }
 }
 
@@ -102,7 +103,7 @@ extension Node {
         }
     }
 
-    fileprivate init(_ fields: [Field], style: Mapping.Style) {
+    init(_ fields: [Field], style: Mapping.Style) {
         self.init(fields.compactMap { field in field.value.map { (Node(field.key), $0) } }, .implicit, style)
     }
 

@@ -100,6 +100,10 @@ struct ChaosRunCommand: AsyncParsableCommand {
                 summary.add(evaluation, in: run.directory)
                 junit.add(evaluation, named: suite)
                 Terminal.note("\(name): \(evaluation.verdicts), availability \(record.availability.percent)")
+                if record.hasFailedUndo {
+                    Terminal.note("the series ends here, because a fault was not undone")
+                    break
+                }
             } catch  where !Task.isShuttingDownGracefully {
                 // The other runs can still show something.
                 hasErrors = true

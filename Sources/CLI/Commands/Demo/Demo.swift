@@ -102,6 +102,7 @@ struct Demo: Sendable {
         case .began(let fault):
             display.update { $0.markPowerCut(of: fault.nodes[0], at: Int(fault.begin)) }
             display.begin(.failover, "node \(fault.nodes[0]) has lost power: the other cities elect new leaders")
+        case .undoing: break
         case .ended(let fault):
             display.begin(.failover, "node \(fault.nodes[0]) restarts")
         case .over(let fault):

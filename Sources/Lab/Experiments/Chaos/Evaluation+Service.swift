@@ -27,9 +27,7 @@ extension Evaluation {
             // An interrupted run has had no time to recover.
             if run.interrupted { return [Finding(.unknown, "the run was interrupted")] }
             // Nobody knows which fault the cluster has had then, or for how long.
-            if run.faults.contains(where: { !$0.commandFailures.isEmpty }) {
-                return [Finding(.unknown, "a command of the scenario has failed")]
-            }
+            if run.hasFailedCommand { return [Finding(.unknown, "a command of the scenario has failed")] }
             if run.loads.isEmpty { return Finding.merged(doubts) }
             let times = longOutages + rows.flatMap(slowRecovery) + run.loads.flatMap(highLatency)
             let availability = run.loads.flatMap(lowAvailability)

@@ -185,8 +185,9 @@ extension Evaluation {
     /// machine carries.
     private func repetition(of directory: String) -> String {
         // If the run was interrupted, some faults had no time to take effect. So keep them all. A
-        // program may meet other faults once it is mended.
-        let useless = run.interrupted || run.program != nil ? [] : rows.filter { !$0.isInjected }.map { "\($0.number)" }
+        // program may meet other faults once it is mended, and so may a command.
+        let keepsAll = run.interrupted || run.program != nil || run.hasFailedCommand
+        let useless = keepsAll ? [] : rows.filter { !$0.isInjected }.map { "\($0.number)" }
         // A run without any fault would test nothing either.
         let isSome = !useless.isEmpty && useless.count < rows.count
         let isTooFast = service == .inconclusive && (run.load.generatorLimited || run.baselineFlaw != nil)

@@ -16,6 +16,8 @@ package struct Experiment: Sendable {
         /// The figures of a second that is over, and the newest status.
         case second(LoadInterval, ClusterStatus)
         case began(RunRecord.Fault)
+        /// The run is ending, and waits for the user's command that undoes this fault.
+        case undoing(RunRecord.Fault)
         case ended(RunRecord.Fault)
         /// What the fault has broken works again.
         case over(RunRecord.Fault)
@@ -29,8 +31,9 @@ package struct Experiment: Sendable {
             return switch self {
             case .second(let second, _): second.text
             case .began(let fault): line(fault, at: fault.begin, "begins: \(fault.text)")
+            case .undoing(let fault): "    waiting until fault \(fault.number) is undone"
             case .ended(let fault) where !fault.commandFailures.isEmpty:
-                fault.commandFailures.map { line(fault, at: fault.end, $0) }.joined(separator: "\n")
+                fault.commandFailures.map { "    fault \(fault.number) \($0)" }.joined(separator: "\n")
             case .ended(let fault):
                 line(fault, at: fault.end, (["ends"] + (fault.downtimes ?? []).map(\.text)).joined(separator: "; "))
             case .over(let fault) where fault.kind.part == .map:

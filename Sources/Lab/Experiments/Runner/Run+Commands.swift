@@ -50,6 +50,7 @@ extension Run {
         let open = faults.indices.filter { faults[$0].command != nil && faults[$0].record.end == nil }
         for position in open { faults[position].command?.abort() }
         for position in open where !faults[position].isOver {
+            try? await experiment.progress(.undoing(faults[position].record))
             await faults[position].command?.awaitEnd()
             try? await endCommand(position)
         }

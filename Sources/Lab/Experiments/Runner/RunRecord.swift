@@ -253,7 +253,8 @@ package struct RunRecord: Codable, Sendable {
     package var name: String { scenario.name }
     package var seed: UInt64? { scenario.seed }
     /// Whether the run ended early, because the user's command could not undo a fault. The cluster had no chance then.
-    var hasFailedUndo: Bool { faults.contains { $0.undoFailure != nil } }
+    package var hasFailedUndo: Bool { faults.contains { $0.undoFailure != nil } }
+    var hasFailedCommand: Bool { faults.contains { !$0.commandFailures.isEmpty } }
     /// The offered load, in payments per second. A load without a rate offers what the cluster takes.
     package var rate: Int { scenario.load.rate ?? Int(load.offeredRate) }
 }
