@@ -77,7 +77,7 @@ prepare() {
             ;;
         Cluster)
             scripts/prerequisites.sh ip:iproute2 unshare:util-linux perl:perl curl:curl tmux:tmux \
-                xmllint:libxml2-utils zbarimg:zbar-tools
+                xmllint:libxml2-utils zbarimg:zbar-tools pkill:procps
             scripts/duckdb.sh
             scripts/python.sh >/dev/null
             # Unoptimised nodes would not carry the load of the tests.
