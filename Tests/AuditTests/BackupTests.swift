@@ -106,7 +106,7 @@ struct BackupTests {
         }
         let report = expect(.valid, states: [state(0)])
         #expect(report.payments == UInt64(cluster.accepted) && report.replicasCompared == 1)
-        #expect(report.balances.map(\.window) == [WindowID(1)])
+        #expect(report.balances.map(\.window) == [WindowID(1), WindowID(2)] && report.leftOut.isEmpty)
         expect(.invalid, "node 2 has the running hash", states: [state(1)])
         cluster.round()
         #expect(expect(.unknown, "the backup ends before").missing > 0)
@@ -119,7 +119,7 @@ struct BackupTests {
         settleWindow()
         try backUp(silent: shard)
         cluster.journal = []
-        expect(.valid)
+        #expect(expect(.valid).leftOut.isEmpty == (shard == 0), "only the logs of clearing shards must fit together")
     }
 
     @Test func onlyTheHistoryWithTheHighestTermCounts() throws {

@@ -18,18 +18,23 @@ private final class Chaos {
     let child: Child
     var run: String { "\(place.root)/run" }
 
-    init() throws {
+    var junit: String { (try? String(contentsOfFile: "\(place.root)/run.xml", encoding: .utf8)) ?? "" }
+
+    init(_ flags: [String] = []) throws {
         place = try LocalCluster()
         let file = try place.file("short.yaml", Self.scenario)
-        child = try place.launch([LocalCluster.binary(), "chaos", "run", file, "--out", "\(place.root)/run"])
+        let files = ["--out", "\(place.root)/run", "--junit", "\(place.root)/run.xml"]
+        child = try place.launch([LocalCluster.binary(), "chaos", "run", file] + files + flags)
     }
 
     func hasFile(_ name: String) -> Bool { FileManager.default.fileExists(atPath: "\(run)/\(name)") }
 
-    func awaitFault(_ number: Int) throws {
-        try eventually("fault \(number)", seconds: 60) {
+    func awaitFault(_ number: Int) throws { try awaitLine("fault \(number) begins") }
+
+    func awaitLine(_ text: String) throws {
+        try eventually("'\(text)'", seconds: 120) {
             guard child.isRunning else { throw Failure("the run is over already: \(try child.wait())") }
-            return child.error.contains("fault \(number) begins")
+            return child.error.contains(text)
         }
     }
 }
@@ -147,6 +152,61 @@ extension RealProcesses {
         let outcome = try chaos.child.wait()
         #expect(outcome.code == 130 && outcome.out.contains("short"), "\(outcome)")
         #expect(chaos.place.processes.isEmpty && !chaos.hasFile("cluster"))
+    }
+
+    @Test(arguments: [false, true])
+    func aRunThatIsTerminatedAtItsStartLeavesAReport(isSeries: Bool) throws {
+        let chaos = try Chaos(isSeries ? ["--count", "3"] : [])
+        defer { chaos.place.end() }
+        try chaos.awaitLine("of memory")
+        chaos.child.signal(SIGTERM)
+        let outcome = try chaos.child.wait()
+        #expect(outcome.code == 130 && chaos.junit.contains("the ledger was not audited"), "\(outcome)")
+        #expect(["run.json", "report.html"].allSatisfy { chaos.hasFile(isSeries ? "run-1/\($0)" : $0) })
+        #expect(chaos.junit.contains("2 of 3 runs never began") == isSeries && chaos.place.processes.isEmpty)
+    }
+
+    /// The journal becomes a pipe without a writer, so that the audit never ends.
+    @Test func aLongAuditShowsProgressAndCanBeTerminated() throws {
+        let chaos = try Chaos(["--only", "1"])
+        defer { chaos.place.end() }
+        try chaos.awaitFault(1)
+        try #require(unlink("\(chaos.run)/journal.jsonl") == 0 && mkfifo("\(chaos.run)/journal.jsonl", 0o600) == 0)
+        try chaos.awaitLine("auditing the nodes' logs\n    3 s: ")
+        // timeout(1) sends its signal twice.
+        for _ in 0..<2 {
+            chaos.child.signal(SIGTERM)
+            try eventually("the signal has arrived") {
+                let status = try? String(contentsOfFile: "/proc/\(chaos.child.pid)/status", encoding: .utf8)
+                return status?.contains(/ShdPnd:\s0+\n/) ?? true
+            }
+        }
+        let outcome = try chaos.child.wait()
+        #expect(outcome.code == 130 && chaos.hasFile("report.html") && !chaos.hasFile("cluster"), "\(outcome)")
+        #expect(chaos.junit.contains("the ledger was not audited") && !chaos.junit.contains("were not checked"))
+    }
+
+    @Test func aRunIsRefusedOrEndedEarlyOnASmallDisk() throws {
+        let place = try LocalCluster(diskMegabytes: 3_000)
+        defer { place.end() }
+        func start(seconds: Int) throws -> Child {
+            let load = "load: {rate: 200, steady: 1s, for: \(seconds)s}"
+            let file = try place.file("s.yaml", "version: 1\nname: s\ncluster: {nodes: 3, shards: 2}\n\(load)\n")
+            return try place.launch([LocalCluster.binary(), "chaos", "run", file, "--out", "\(place.directory)/run"])
+        }
+        let refused = try start(seconds: 3_000).wait()
+        let fitting = try #require(
+            refused.error.firstMatch(of: /end after (\d+) s/).flatMap { Int($0.1) }, "\(refused)")
+        #expect(refused.code == 78 && !refused.error.contains("making a cluster"), "\(refused)")
+
+        let child = try start(seconds: fitting)
+        try child.awaitWhileRunning("the load") { child.error.contains("\n2 s:") }
+        let shrunk = try place.launch(["mount", "-o", "remount,size=600m", place.directory]).wait()
+        try #require(shrunk.code == 0, "\(shrunk)")
+        let outcome = try child.wait(seconds: 120)
+        #expect(outcome.code == 2 && outcome.out.contains("the load was ended early"), "\(outcome)")
+        #expect(outcome.out.contains("0 lost, 0 duplicated"), "\(outcome)")
+        #expect(!FileManager.default.fileExists(atPath: "\(place.path)/run/cluster"))
     }
 
     @Test func aScenarioWhoseRunnerIsKilled() throws {

@@ -13,8 +13,10 @@ extension TimedProcesses {
         try machines.awaitHealth()
 
         let (far, keys) = ("\(cluster.root)/far", "\(cluster.root)/keys")
+        let temporary = "\(cluster.root)/temporary"
+        try FileManager.default.createDirectory(atPath: temporary, withIntermediateDirectories: true)
         func start(_ words: [String]) throws -> Child {
-            try cluster.launch([LocalCluster.binary()] + words + ["--dir", far])
+            try cluster.launch(["env", "TMPDIR=\(temporary)", LocalCluster.binary()] + words + ["--dir", far])
         }
         func run(_ words: String...) throws -> Outcome { try start(words).wait(seconds: 120) }
         func copy(_ isMeant: (String) -> Bool) throws {
@@ -60,7 +62,7 @@ extension TimedProcesses {
 
         // Payments need the certificates of participants.
         try copy { $0.hasPrefix("participant-") }
-        let load = try run("load", "--rate", "100", "--for", "1s", "--json")
+        let load = try run("load", "--rate", "100", "--for", "1s", "--json", "--journal", "\(cluster.root)/sent")
         #expect(Load.ends.contains(load.code) && load.json["accepted"] as? Int ?? 0 > 0, "\(load)")
 
         let scenario = try cluster.file(
@@ -91,7 +93,25 @@ extension TimedProcesses {
         #expect(faults?.map { $0["injected"] as? Bool } == [true, true, true], "\(chaos)")
         let downtimes = faults?.dropFirst().first?["downtimes"] as? [[String: Any]]
         #expect(downtimes?.map { $0["isOver"] as? Bool } == [true], "\(chaos)")
-        #expect(chaos.out.contains("no audit has checked"), "\(chaos)")
+        #expect(chaos.out.contains("no audit has checked") && chaos.out.contains("backup.pem"), "\(chaos)")
+
+        // With the certificate for a backup, the run is audited. The cluster must not go on expecting that backup.
+        try copy { $0.hasPrefix("backup.") }
+        let audited = try run("chaos", "run", scenario, "--only", "1", "--out", "\(cluster.root)/audited", "--json")
+        #expect(audited.json["safety"] as? String == "valid" && audited.json["duplicated"] as? Int == 0, "\(audited)")
+        #expect(!audited.out.contains("left out") && !audited.out.contains("no replica"), "\(audited)")
+        #expect(try run("cluster", "status", "--json").json["backup"] == nil)
+
+        // A query finds this payment accepted. Only the audit sees that the log has another decision.
+        let sent = try String(contentsOfFile: "\(cluster.root)/sent", encoding: .utf8).split(separator: "\n")
+        let line = try #require(sent.first { $0.contains("accepted") })
+        let forged = try cluster.file("forged", "\(line)\n\(line.replacing("accepted", with: "debitDeclined"))\n")
+        let wrong = try start(["chaos", "run", scenario, "--only", "1", "--out", "\(cluster.root)/wrong", "--json"])
+        try wrong.awaitWhileRunning("the fault") { wrong.error.contains("fault 1 begins") }
+        try #require(rename(forged, "\(cluster.root)/wrong/journal.jsonl") == 0)
+        let found = try wrong.wait(seconds: 120)
+        #expect(found.code == 1 && found.json["lost"] as? Int == 0 && found.out.contains("audit found"), "\(found)")
+        #expect(try FileManager.default.contentsOfDirectory(atPath: temporary).isEmpty)
 
         let plan = try run(
             "plan", "--for", "30s", "--mix", "transfers", "--slo", "p50=2s", "--errors", "10%", "--peak", "100",

@@ -23,8 +23,8 @@ func interruptible<Result: Sendable>(
     Task {
         var isStopping = false
         for await signal in signals {
-            // A terminal that closes may send its signal twice.
-            if isStopping, signal != .sighup { again() }
+            // A terminal that closes may send its signal twice, and so does timeout(1).
+            if isStopping, signal == .sigint { again() }
             isStopping = true
             await group.triggerGracefulShutdown()
         }

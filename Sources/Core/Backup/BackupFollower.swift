@@ -123,6 +123,9 @@ package final class BackupFollower {
         return isSaved ? tracks.map(\.history.end) : nil
     }
 
+    /// The last entry of each shard that has arrived, written or not.
+    package var fetched: [LogIndex] { tracks.map(\.history.end.index) }
+
     /// Why the backup falls behind. It continues by itself when the cause is gone.
     package var problem: BackupError? {
         diskProblem ?? scrub.foreign.first?.problem ?? living.compactMap(\.problem).first

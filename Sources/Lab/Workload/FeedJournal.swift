@@ -86,7 +86,9 @@ package final class FeedJournal: Sendable {
     }
 
     /// Writes the journal. Later notifications and later calls are ignored.
-    package func finish() throws {
+    ///
+    /// - Parameter progress: gets the part that is written, from 0 to 1.
+    package func finish(progress: (Double) -> Void = { _ in }) throws {
         guard let (writer, reader) = state.withLock({ $0.temporary.take() }) else { return }
         defer { fclose(reader) }
         state.withLock { writer.append(&$0.buffer) }
@@ -94,6 +96,7 @@ package final class FeedJournal: Sendable {
         let file = try LineFile(path: path)
         var format = JournalFormat()
         var text = WireWriter()
+        var written = 0
         func read(_ count: Int) -> [UInt8]? {
             let bytes = [UInt8](unsafeUninitializedCapacity: count) { $1 = fread($0.baseAddress, 1, count, reader) }
             return bytes.count == count ? bytes : nil
@@ -102,7 +105,10 @@ package final class FeedJournal: Sendable {
             let items = read(head.count * Item.size)
         {
             items.withUnsafeBytes { Self.write(head, $0, &format, to: &text) }
-            if text.count >= LineFile.chunkBytes { file.append(&text) }
+            written += head.count
+            guard text.count >= LineFile.chunkBytes else { continue }
+            file.append(&text)
+            progress(Double(written) / Double(lines))
         }
         let readError = ferror(reader) == 0 ? nil : errno
         file.append(&text)

@@ -52,6 +52,42 @@ package final class BackupService: Sendable {
     ///   - report: gets a line when the backup has become current, and for each new problem.
     ///   - started: is called when the certificates and the backup's directory have proved usable.
     package func run(report: (String) -> Void, started: () -> Void = {}) async throws {
+        try await follow(isAnnounced: true, report: report, started: started) { _, _ in false }
+    }
+
+    /// Makes a backup for one use. The nodes are not told of it, because they would go on expecting it to be current.
+    ///
+    /// - Parameters:
+    ///   - commits: the entry that the backup must reach in each shard, by the shard's number.
+    ///   - progress: gets the bytes of the backup and the part of the entries that it has. An error ends the backup.
+    package func copy(through commits: [UInt64], progress: (UInt64, Double) throws -> Void) async throws {
+        let patience = Duration.seconds(60)
+        var grown = (bytes: 0, entries: UInt64.zero, at: ContinuousClock.now)
+        var measured = ContinuousClock.now
+        try await follow(isAnnounced: false, report: { _ in }, started: {}) { follower, refusal in
+            let entries = zip(follower.fetched, commits).reduce(0) { $0 + min($1.0.rawValue, $1.1) }
+            if follower.ends != nil, entries == commits.reduce(0, +) { return true }
+            if case .disk(let why) = follower.problem { throw Failure(.file, "a backup has failed: \(why)") }
+            if let refusal, follower.problem != nil { throw Failure(.nodeRefused, "a backup is refused: \(refusal)") }
+            guard measured + .milliseconds(200) <= .now else { return false }
+            measured = .now
+            let sizes = (FileStore.names(target) ?? []).compactMap {
+                FileStore.stamp("\(target)/\($0)").dropFirst().first
+            }
+            let bytes = sizes.reduce(0, +)
+            try progress(UInt64(bytes), Double(entries) / Double(max(commits.reduce(0, +), 1)))
+            // Other shards may go on with small entries while one is stuck.
+            if entries > grown.entries || bytes > grown.bytes + 16 << 20 { grown = (bytes, entries, .now) }
+            guard grown.at + patience <= .now else { return false }
+            throw Failure(.backup, "a backup makes no progress: \(follower.problem?.description ?? "it is incomplete")")
+        }
+    }
+
+    /// - Parameter isDone: is asked after each step, with the last refusal of a node.
+    private func follow(
+        isAnnounced: Bool, report: (String) -> Void, started: () -> Void,
+        until isDone: (BackupFollower, String?) throws -> Bool
+    ) async throws {
         // On a machine of its own, the folder has only this file and some certificates.
         guard FileStore.exists(workspace.topologyFile) else { throw Failure.noCluster(workspace: workspace.root) }
         let known = try Failure.configuring { try TopologyFile.topology(path: workspace.topologyFile) }
@@ -63,7 +99,7 @@ package final class BackupService: Sendable {
         // Only now is it known that this program may change the files.
         try files.prepare()
         started()
-        follower.place = files.place
+        if isAnnounced { follower.place = files.place }
         defer { follower.flush() }
         var (reported, refusal): (String?, String?)
         // The address of the file may be right, as behind NAT, or that of the map. Each failure changes to the other.
@@ -99,6 +135,7 @@ package final class BackupService: Sendable {
                         return nil
                     }
                 }
+                if try isDone(follower, refusal) { return group.cancelAll() }
                 let now = Clocks.monotonic()
                 let current = Status(lag: follower.lag(now: now), at: now, writtenBytes: follower.writtenBytes)
                 status.withLock { $0 = current }

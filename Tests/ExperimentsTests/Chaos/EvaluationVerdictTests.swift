@@ -30,7 +30,7 @@ struct EvaluationVerdictTests {
         #expect(other.reasons == ["the audit found errors, first: shard 3 is wrong"])
     }
 
-    @Test func queriesTakeThePlaceOfTheAuditElsewhere() {
+    @Test func withoutABackupOnlyQueriesCheckAClusterElsewhere() {
         func queried(_ change: (inout SuanpanExperiments.Confirmation) -> Void) -> Evaluation {
             var confirmation = Confirmation()
             change(&confirmation)
@@ -42,6 +42,39 @@ struct EvaluationVerdictTests {
         #expect(lost.verdict == .failed && lost.reasons[0] == "payments lost: 1")
         #expect(queried { $0.add(nil, of: 10) }.verdict == .unknown)
         #expect(queried { _ in }.verdict == .unknown, "an empty journal shows nothing")
+    }
+
+    @Test func theQueriesCountBesideTheAuditOfABackup() {
+        func elsewhere(_ change: (inout RunRecord) -> Void) -> Evaluation {
+            evaluated {
+                ($0.confirmation, $0.audit!.replicasCompared) = (Confirmation(), 6)
+                $0.confirmation?.accepted = 10
+                change(&$0)
+            }
+        }
+        #expect(elsewhere { _ in }.reasons.isEmpty)
+        #expect(elsewhere { $0.audit?.duplicated = 1 }.reasons == ["payments duplicated: 1"])
+        #expect(elsewhere { $0.confirmation?.missing = 2 }.reasons == ["payments lost: 2"])
+        #expect(elsewhere { $0.confirmation?.unchecked = 2 }.safety == .unknown)
+        #expect(elsewhere { $0.audit?.leftOut = ["a sum"] }.reasons == ["the audit has left out a sum"])
+        let large = elsewhere { ($0.audit, $0.whyNoBackup) = (nil, "a backup is too large") }
+        #expect(large.safety == .valid && large.reasons[0].hasSuffix("replicas agree, because a backup is too large"))
+        #expect(elsewhere { ($0.audit, $0.whyNoBackup, $0.unchecked) = (nil, "it hangs", [.audit]) }.safety == .unknown)
+    }
+
+    @Test func anInterruptionOfTheChecksLeavesTheServiceJudged() {
+        let late = evaluated { ($0.interrupted, $0.audit, $0.unchecked) = (true, nil, [.books, .audit]) }
+        #expect(late.safety == .unknown && late.service == .valid)
+        let books = "notifications, statements and settlements were not checked"
+        #expect(late.reasons == ["the run was interrupted", books, "the ledger was not audited"])
+    }
+
+    @Test func aLoadThatALowDiskHasEndedIsNotValid() {
+        let early = evaluated { $0.lowDisk = "the disk ran low" }
+        #expect(early.safety == .valid && early.service == .inconclusive && early.reasons == ["the disk ran low"])
+        #expect(evaluated { ($0.lowDisk, $0.audit!.missing) = ("the disk ran low", 1) }.safety == .failed)
+        let atOnce = evaluated { ($0.lowDisk, $0.unchecked) = ("the disk ran low", [.recovery]) }
+        #expect(atOnce.safety == .unknown && atOnce.service == .unknown)
     }
 
     @Test func anAuditOfAnEmptyJournalShowsNothing() {

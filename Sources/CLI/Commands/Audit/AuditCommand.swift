@@ -61,7 +61,8 @@ struct AuditCommand: AsyncParsableCommand {
         let report =
             if let backup {
                 try await workspace.audit(
-                    backup: backup, journal: journal, notifications: notifications, scope: scope, progress: progress)
+                    backup: backup, states: workspace.reportedStates(), journal: journal, notifications: notifications,
+                    scope: scope, progress: progress)
             } else {
                 try await workspace.audit(
                     journal: journal, notifications: notifications, scope: scope, progress: progress)

@@ -15,10 +15,11 @@ struct ChaosRunCommand: AsyncParsableCommand {
 
             A scenario with 'cluster:' gets a new cluster, which is removed if the run is valid. Any other scenario \
             runs on the cluster in --dir, and so do the faults of a seed if you give --dir. \
-            Whatever happens, all faults are healed.
+            Whatever happens, all faults are healed. A run that cannot fit into the disk or the memory is refused. \
+            After Ctrl-C or SIGTERM, the report says what was not checked.
 
             If --dir names a cluster on other machines, it takes the place of 'cluster:'. All its nodes must allow \
-            faults. Queries replace the audit, and a killed node is down until its service manager starts it. A \
+            faults. The audit reads a backup, and a killed node is down until its service manager starts it. A \
             scenario that does not fit is refused: nodes cannot be paused, powered off, restarted or wiped there.
 
             A 'command' step injects a fault with your own tools, such as ssh or kubectl. It needs --allow-commands.
@@ -72,13 +73,21 @@ struct ChaosRunCommand: AsyncParsableCommand {
             }
             return Terminal.out(scenario.yaml)
         }
+        try await interruptible { try await run(scenario, seed: seed) }
+    }
+
+    private func run(_ scenario: Scenario, seed: UInt64) async throws {
         // This also refuses a series that cannot run.
-        let run = try await chaosRun(scenario, in: out) { Terminal.note($0) }
+        var run = try await chaosRun(scenario, in: out) { Terminal.note($0) }
         Build.warnIfDebug()
-        if let count { return try await interruptible { try await runSeries(of: count, scenario.name, from: seed) } }
-        let record = try await interruptible { try await run.run(on: location.workspace) }
+        if let count {
+            if let needs = try await run.requireRoom(forRuns: count, on: location.workspace) { Terminal.note(needs) }
+            return try await runSeries(of: count, scenario.name, from: seed)
+        }
+        run.judged = { try output.write(JUnit(), adding: $0, named: $0.name) }
+        let record = try await run.run(on: location.workspace)
         let flag = record.scenario.cluster == nil ? location.workspace.dirOption : ""
-        try output.write(record, in: run.directory, flag: flag)
+        output.show(record, in: run.directory, flag: flag)
         if record.interrupted { throw ExitCode(ExitStatus.interrupted) }
         try Evaluation(record).verdict.exit()
     }
@@ -87,14 +96,21 @@ struct ChaosRunCommand: AsyncParsableCommand {
         var summary = ChaosSummary()
         var junit = JUnit()
         var hasErrors = false
-        for number in 0..<UInt64(count) where !Task.isShuttingDownGracefully {
+        for number in 0..<UInt64(count) {
+            guard number == 0 || !Task.isShuttingDownGracefully else {
+                let rest = "\(UInt64(count) - number) of \(count) runs never began, because of an interruption"
+                junit.add(Failure(.interrupted, rest), named: "remaining runs")
+                Terminal.note(rest)
+                break
+            }
             let seed = first &+ number
             let name = file == nil ? "seed \(seed)" : "run \(number + 1)"
             // A seed that nobody has chosen would give the tests other names each time.
             let suite = draw.seed != nil ? name : "\(file == nil ? "random" : scenarioName), run \(number + 1)"
             let folder = out.map { "\($0)/\(name.replacing(" ", with: "-"))" }
             do {
-                let run = try await chaosRun(scenario(seed: seed), in: folder) { _ in }
+                var run = try await chaosRun(scenario(seed: seed), in: folder) { _ in }
+                run.judged = { [junit] in try output.write(junit, adding: $0, named: suite) }
                 let record = try await run.run(on: location.workspace)
                 let evaluation = Evaluation(record)
                 summary.add(evaluation, in: run.directory)
@@ -104,13 +120,11 @@ struct ChaosRunCommand: AsyncParsableCommand {
                     Terminal.note("the series ends here, because a fault was not undone")
                     break
                 }
-            } catch  where !Task.isShuttingDownGracefully {
+            } catch {
                 // The other runs can still show something.
                 hasErrors = true
                 junit.add(error, named: suite)
                 Terminal.note("\(name): \(error)")
-            } catch {
-                break
             }
         }
         try output.write(junit)

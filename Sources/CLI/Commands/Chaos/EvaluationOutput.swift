@@ -18,12 +18,19 @@ struct EvaluationOutput: ParsableArguments {
         if let junit { try OutputFile.write(results.xml, to: junit) }
     }
 
-    /// - Parameter flag: what a repetition needs to find the cluster.
-    func write(_ run: RunRecord, in directory: String, flag: String = "") throws {
-        let evaluation = Evaluation(run)
-        var results = JUnit()
-        results.add(evaluation, named: run.name)
+    /// Writes the results of earlier runs, and those of one more.
+    func write(_ earlier: JUnit, adding run: RunRecord, named name: String) throws {
+        guard junit != nil else { return }
+        var results = earlier
+        results.add(Evaluation(run), named: name)
         try write(results)
+    }
+
+    /// Prints the evaluation.
+    ///
+    /// - Parameter flag: what a repetition needs to find the cluster.
+    func show(_ run: RunRecord, in directory: String, flag: String = "") {
+        let evaluation = Evaluation(run)
         format.render(evaluation.result(in: directory), text: evaluation.text(in: directory, flag: flag))
     }
 }

@@ -5,6 +5,7 @@ import SuanpanFiles
 /// The file system that contains a directory.
 package struct FileSystem: Sendable {
     package var type: String
+    var isInMemory: Bool { type == "tmpfs" || type == "ramfs" }
 
     /// The file system of an existing directory. `nil` if it cannot be found out.
     package static func of(_ path: String) -> FileSystem? {
@@ -38,7 +39,7 @@ package struct FileSystem: Sendable {
     ///
     /// - Parameter flag: the flag with which the user can name another directory.
     package func check(_ directory: String, flag: String = "--dir") throws(Failure) {
-        guard type == "tmpfs" || type == "ramfs" else { return }
+        guard isInMemory else { return }
         throw .configuration(
             "\(directory) is on \(type), in memory: a sync costs nothing there, and the figures would say nothing of a "
                 + "disk. Name a place on a disk with \(flag)")

@@ -42,7 +42,7 @@ final class Bookkeeper: Sendable {
     }
 
     /// Cuts off the last window, and compares. Call it when every payment has its outcome.
-    func close(bureaus: Int, settles: Bool) async throws -> BookCheck {
+    func close(bureaus: Int, settles: Bool, progress: @escaping Checks.Progress) async throws -> BookCheck {
         let client = try testbed.workspace.admin.asOperator()
         defer { client.close() }
         var check = BookCheck()
@@ -55,7 +55,7 @@ final class Bookkeeper: Sendable {
         }
         // If a bureau does not catch up, the audit names what it lacks.
         try await awaitBureaus(bureaus, for: Run.timeout)
-        try journal.finish()
+        try await writeJournal(progress)
         guard isDone else {
             check.errors[.settlement] = "window \(last) was not \(settles ? "settled" : "closed") in time"
             return check
@@ -67,7 +67,8 @@ final class Bookkeeper: Sendable {
         // The windows up to this one may have the corrections of a loss.
         let corrected = try await client.windowStatuses().compactMap(\.reply?.epochWindow).max() ?? .zero
         var together: [SettlementRow] = []
-        for window in windows {
+        for (done, window) in windows.enumerated() {
+            progress("comparing the statements", Double(done) / Double(windows.count))
             let requests = client.clearingShards.map { ReportRequest(shard: $0, window: window) }
             let rows = try await client.send(all: requests).flatMap { try $0.get().rows }
             if settles, !rows.isEmpty { check.counts[.settlement, default: 0] += 1 }
@@ -87,7 +88,11 @@ final class Bookkeeper: Sendable {
     }
 
     /// Writes the journal of a run that ends without `close`. No audit follows, so an error only loses evidence.
-    func abandon() { try? journal.finish() }
+    func abandon(_ progress: @escaping Checks.Progress) async { try? await writeJournal(progress) }
+
+    private func writeJournal(_ progress: @escaping Checks.Progress) async throws {
+        try await onThread { [journal] in try journal.finish { progress("writing the notifications", $0) } }
+    }
 
     /// Refunds one more minor unit of the payments that were refunded in full. Whatever the faults have done, each
     /// shard must still know them. Returns an error if it does not.

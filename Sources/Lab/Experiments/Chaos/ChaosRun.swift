@@ -1,6 +1,7 @@
 import Glibc
 import ServiceLifecycle
 import SuanpanAdmin
+import SuanpanClearingModel
 import SuanpanClient
 import SuanpanCommandSupport
 import SuanpanFaults
@@ -30,6 +31,8 @@ package struct ChaosRun: Sendable {
     package var unlimited: RunRecord.Unlimited?
     /// See `Experiment.allowsCommands`.
     package var allowsCommands = false
+    /// Gets the record as soon as the report is written. To remove the run's files may take a while after that.
+    package var judged: @Sendable (RunRecord) throws -> Void = { _ in }
     private let scenario: Scenario
     private let program: [String]
     private var remark: String?
@@ -56,9 +59,14 @@ package struct ChaosRun: Sendable {
         var status = try await elsewhere.survey()
         // Only a node that responds says whether it allows faults.
         try await waitUntil(every: .milliseconds(200), for: .seconds(30)) {
-            if status.nodes.allSatisfy({ $0.accepted != nil }) { return true }
+            if status.nodes.allSatisfy({ $0.accepted != nil }) || Task.isShuttingDownGracefully { return true }
             status = try await elsewhere.survey()
             return false
+        }
+        // Such a run only writes its report.
+        guard !Task.isShuttingDownGracefully else {
+            try self.init(scenario, in: directory)
+            return
         }
         let fitted = try scenario.fitted(toElsewhere: status)
         guard scenario.banks == nil || elsewhere.certificates.canIssue else {
@@ -72,10 +80,28 @@ package struct ChaosRun: Sendable {
 
     private var journal: String { "\(directory)/journal.jsonl" }
 
+    /// Returns a sentence with what so many runs need of disks and memory; `nil` = it depends on the capacity.
+    ///
+    /// - Throws: an error if they cannot fit.
+    package func requireRoom(forRuns count: Int, on existing: Workspace) async throws -> String? {
+        guard scenario.load.rate != nil, scenario.load.percent == nil else { return nil }
+        var budget = try await RunBudget(scenario, in: directory, existing: existing)
+        budget.series = (count, keeps.contains(.valid))
+        return try budget.require()
+    }
+
+    /// After a graceful shutdown at any time, there is a record, and a report.
+    ///
     /// - Parameter existing: the cluster for a scenario that has none of its own.
     package func run(on existing: Workspace) async throws -> RunRecord {
-        guard scenario.cluster == nil else { return try await perform(on: existing) }
-        return try await Supervisor.visit(existing) { _ in try await perform(on: existing) }
+        do {
+            if Task.isShuttingDownGracefully { throw Failure.interrupted }
+            guard scenario.cluster == nil else { return try await perform(on: existing) }
+            return try await Supervisor.visit(existing) { _ in try await perform(on: existing) }
+        } catch  where Task.isShuttingDownGracefully && !FileStore.exists("\(directory)/run.json") {
+            try FileStore.makeDirectory(directory)
+            return try write(RunRecord(interruptedBefore: scenario), on: existing).run
+        }
     }
 
     private func perform(on existing: Workspace) async throws -> RunRecord {
@@ -85,7 +111,16 @@ package struct ChaosRun: Sendable {
         let own = Workspace(path: "\(directory)/cluster")
         let log = log
         if let remark { log(remark) }
-        let scenario = try await scenario.withMeasuredRate(in: scenario.cluster == nil ? existing : own, log: log)
+        let place = scenario.cluster == nil ? existing : own
+        let scenario = try await scenario.withMeasuredRate(in: place, log: log)
+        var capacity = scenario.load.capacity.map { Double($0) }
+        if scenario.load.rate == nil, capacity == nil {
+            log("measuring the capacity, because the size of the run depends on it")
+            capacity = try await scenario.measuredCapacity(in: place)
+        }
+        var budget = try await RunBudget(scenario, in: directory, existing: existing)
+        budget.capacity = capacity
+        log(try budget.require())
         if let shape = scenario.cluster { log("making a cluster of \(shape.nodes) nodes in \(own.root)") }
         let testbed =
             scenario.cluster == nil
@@ -100,14 +135,19 @@ package struct ChaosRun: Sendable {
         experiment.checksBooks = true
         experiment.allowsCommands = allowsCommands
         experiment.progress = { log($0.text) }
+        experiment.log = log
+        experiment.interrupted = { _ = try? write($0, on: existing) }
+        experiment.budget = budget
+        experiment.spare = SpareSpace(in: directory)
         do {
             if !scenario.load.isIdle { log(LoadInterval.heading) }
-            var record = try await experiment.run()
-            record.unlimited = unlimited
-            record.remark = remark
-            let verdict = try write(&record, flag: testbed.isOwn ? "" : existing.dirOption)
-            // An interruption alone is no reason to keep the run's journal and cluster.
-            let isKept = keeps.contains(record.interrupted && verdict != .failed ? .valid : verdict)
+            let measured = try await experiment.run()
+            experiment.spare?.release()
+            let evaluation = try write(measured, on: existing)
+            let (record, verdict) = (evaluation.run, evaluation.verdict)
+            // An interruption or a full disk alone is no reason to keep the run's journal and cluster.
+            let isShort = record.interrupted || record.lowDisk != nil
+            let isKept = keeps.contains(isShort && verdict != .failed ? .valid : verdict)
             await end(testbed, keeping: isKept)
             return record
         } catch {
@@ -116,14 +156,19 @@ package struct ChaosRun: Sendable {
         }
     }
 
-    private func write(_ record: inout RunRecord, flag: String) throws -> Verdict {
+    private func write(_ measured: RunRecord, on existing: Workspace) throws -> Evaluation {
+        var record = measured
+        record.unlimited = unlimited
+        record.remark = remark
+        let flag = scenario.cluster == nil ? existing.dirOption : ""
         let file = "\(directory)/scenario.yaml"
         record.command = "suanpan chaos run \(file.shellWord)\(flag)\(record.commandSuffix)"
         let evaluation = Evaluation(record)
         try FileStore.replace("\(directory)/run.json", with: JSON.text(RunFile(runs: [record])))
         try FileStore.replace(file, with: record.scenario.yaml)
         try FileStore.replace("\(directory)/report.html", with: ReportPage.html(record, evaluation))
-        return evaluation.verdict
+        try judged(record)
+        return evaluation
     }
 
     private func end(_ testbed: Testbed, keeping: Bool) async {
@@ -135,5 +180,17 @@ package struct ChaosRun: Sendable {
         if FileStore.exists(journal) {
             log("kept: journal\(testbed.isOwn ? " and cluster" : "") of this run in \(directory)")
         }
+    }
+}
+
+extension RunRecord {
+    /// The record of a run whose measurement has never begun.
+    fileprivate init(interruptedBefore scenario: Scenario) {
+        let nodes = zip(1..., scenario.cluster?.places ?? []).map { Node(id: NodeID($0), city: $1.city) }
+        self.init(scenario, nodes: nodes, shards: scenario.cluster?.shards ?? 0)
+        started = Clocks.wall().milliseconds
+        interrupted = true
+        unchecked = [.recovery, .books, .audit]
+        faults = scenario.steps.map { Fault(missing: $0, "the run was over before it began", at: 0) }
     }
 }

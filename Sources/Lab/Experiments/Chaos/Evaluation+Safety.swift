@@ -39,7 +39,7 @@ extension Evaluation {
 
         private static func gatewayGaps(_ run: RunRecord) -> [Finding] {
             guard run.scenario.gateways != nil else { return [] }
-            guard let check = run.gateways else { return [Finding(.unknown, "the gateways were not checked")] }
+            guard let check = run.gateways else { return [Finding(.unknown, RunRecord.Check.gateways.omission)] }
             let kinds = run.faults.map(\.kind)
             let gaps = [
                 (check.outcomes["accepted"] == nil, "no payment was accepted through a gateway"),
@@ -59,12 +59,14 @@ extension Evaluation {
                 let other = (repeats.sent - repeats.same).grouped
                 texts.append("\(other) of \(repeats.sent.grouped) old ids did not get their first answer again")
             }
-            guard !run.interrupted else { return texts.map { Finding(.failed, $0) } }
+            guard !run.isCutOff else { return texts.map { Finding(.failed, $0) } }
             if run.faults.isEmpty, run.accepted == 0, !run.scenario.load.isIdle {
                 texts.append("no payment was accepted")
             }
             // Closed books say more, and do not depend on the speed of the machine.
-            guard run.books == nil, run.lastingOutage == nil else { return texts.map { Finding(.failed, $0) } }
+            guard run.books == nil, run.lastingOutage == nil, run.unchecked?.contains(.books) != true else {
+                return texts.map { Finding(.failed, $0) }
+            }
             if let feeds = run.feeds, feeds.lines < run.load.acceptedInTime {
                 texts.append(
                     "the subscribers received only \(feeds.lines) notifications: each payment needs at least one")
@@ -83,6 +85,7 @@ extension Evaluation {
         private static func gaps(_ run: RunRecord, _ rows: [Row]) -> [Finding] {
             var findings: [Finding] = []
             if run.interrupted { findings.append(Finding(.unknown, "the run was interrupted")) }
+            findings += (run.unchecked ?? []).map { Finding(.unknown, $0.omission) }
             if let audit = run.audit {
                 if audit.verdict == .unknown {
                     let why = audit.unchecked.first.map { ": \($0)" } ?? ""
@@ -90,15 +93,16 @@ extension Evaluation {
                 } else if audit.acknowledged == 0, run.load.accepted > 0 {
                     findings.append(Finding(.unknown, "the audit found no payment in the journal of the load"))
                 }
-            } else if let confirmation = run.confirmation {
+            } else if run.confirmation == nil {
+                findings.append(Finding(.unknown, RunRecord.Check.audit.omission))
+            }
+            if let confirmation = run.confirmation {
                 if confirmation.unchecked > 0 {
                     let text = "accepted payments that could not be queried: \(confirmation.unchecked.grouped)"
                     findings.append(Finding(.unknown, text))
                 } else if confirmation.accepted == 0, run.load.accepted > 0 {
                     findings.append(Finding(.unknown, "the journal of the load has no accepted payment"))
                 }
-            } else {
-                findings.append(Finding(.unknown, "the ledger was not audited"))
             }
             // A shard that has stopped cannot be queried.
             let mayBeUnknown = run.scenario.mayStop && run.lastingOutage != nil
@@ -114,12 +118,17 @@ extension Evaluation {
             return findings
         }
 
-        /// What no run can check from another machine.
+        /// What a run on other machines has left out.
         private static func notes(_ run: RunRecord) -> [Finding] {
-            let text =
-                "the disks are on other machines, so no audit has checked for duplicates, that the ledger "
-                + "balances, or that the replicas agree"
-            return [run.confirmation == nil ? nil : text, run.remark].compactMap { $0 }.map { Finding(.valid, $0) }
+            var texts: [String] = []
+            if run.isElsewhere, let audit = run.audit {
+                texts = audit.leftOut.map { "the audit has left out \($0)" }
+                if audit.replicasCompared == 0 { texts.append("no replica was compared with the backup") }
+            } else if run.isElsewhere {
+                let text = "no audit has checked for duplicates, that the ledger balances, or that the replicas agree"
+                texts = [text + (run.whyNoBackup.map { ", because \($0)" } ?? "")]
+            }
+            return (texts + [run.remark].compactMap { $0 }).map { Finding(.valid, $0) }
         }
     }
 }

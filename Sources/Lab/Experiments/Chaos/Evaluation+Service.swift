@@ -24,8 +24,7 @@ extension Evaluation {
         let steady: SteadyState
 
         var findings: [Finding] {
-            // An interrupted run has had no time to recover.
-            if run.interrupted { return [Finding(.unknown, "the run was interrupted")] }
+            if run.isCutOff { return [Finding(.unknown, run.lowDisk ?? "the run was interrupted")] }
             // Nobody knows which fault the cluster has had then, or for how long.
             if run.hasFailedCommand { return [Finding(.unknown, "a command of the scenario has failed")] }
             if run.loads.isEmpty { return Finding.merged(doubts) }
@@ -205,7 +204,8 @@ extension Evaluation {
             let kills = run.faults.flatMap { kill in
                 run.untested(by: kill).map { Finding(verdict, $0, fault: kill.number) }
             }
-            return faults + kills + (run.load.generatorLimited ? [Finding(.inconclusive, text)] : [])
+            let early = run.lowDisk.map { [Finding(.inconclusive, $0)] } ?? []
+            return early + faults + kills + (run.load.generatorLimited ? [Finding(.inconclusive, text)] : [])
         }
 
         private func usual(_ limit: Double) -> Double? { run.isMeantToOverload ? nil : limit }

@@ -160,7 +160,7 @@ extension Evaluation {
 
     /// What the audit has compared.
     var checked: String {
-        if let queried = run.confirmation {
+        if let queried = run.confirmation, run.audit == nil {
             return "none; \(queried.accepted.grouped) accepted payments queried again: \(queried.missing.grouped) lost"
         }
         guard let audit = run.audit else { return "nothing" }
@@ -168,7 +168,7 @@ extension Evaluation {
         let ledger = "\(audit.duplicated.grouped) duplicated, ledger \(balance)"
         // The audit knows only the acknowledgements of the load, and not those of a user's program.
         if run.scenario.load.isIdle, audit.acknowledged == 0 { return ledger }
-        return "\(audit.acknowledged.grouped) acknowledged: \(audit.missing.grouped) lost, \(ledger)"
+        return "\(audit.acknowledged.grouped) acknowledged: \((run.lost ?? 0).grouped) lost, \(ledger)"
     }
 
     /// Says for which faults the same late payments count. `nil` = for none.
@@ -186,7 +186,7 @@ extension Evaluation {
     private func repetition(of directory: String) -> String {
         // If the run was interrupted, some faults had no time to take effect. So keep them all. A
         // program may meet other faults once it is mended, and so may a command.
-        let keepsAll = run.interrupted || run.program != nil || run.hasFailedCommand
+        let keepsAll = run.isCutOff || run.program != nil || run.hasFailedCommand
         let useless = keepsAll ? [] : rows.filter { !$0.isInjected }.map { "\($0.number)" }
         // A run without any fault would test nothing either.
         let isSome = !useless.isEmpty && useless.count < rows.count

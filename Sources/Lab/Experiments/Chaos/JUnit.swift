@@ -16,8 +16,10 @@ package struct JUnit: Sendable {
     }
 
     package mutating func add(_ evaluation: Evaluation, named name: String) {
+        let findings = evaluation.findings
+        let unjudged = evaluation.run.isCutOff ? [Finding(.inconclusive, "not judged: the load was cut off")] : []
         let faults = evaluation.rows.map { row in
-            ("fault \(row.number): \(row.kind.noun)", evaluation.findings.filter { $0.faults.contains(row.number) })
+            ("fault \(row.number): \(row.kind.noun)", findings.filter { $0.faults.contains(row.number) } + unjudged)
         }
         var verdicts = [("safety", evaluation.safetyFindings), ("service", evaluation.serviceFindings)]
         if let program = evaluation.ofProgram {

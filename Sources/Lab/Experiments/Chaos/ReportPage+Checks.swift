@@ -31,7 +31,8 @@ extension ReportPage {
         let audit = run.audit
         let outcomes = (audit?.acknowledged ?? 0).counted("outcome")
         let agree = audit.flatMap { $0.verdict == .unknown ? nil : $0.verdict == .valid }
-        let isLive = run.interrupted || run.hasFailedUndo ? nil : run.lastingOutage == nil
+        let isLive = run.isCutOff || run.hasFailedUndo ? nil : run.lastingOutage == nil
+        let isResolved = run.isCutOff ? nil : run.unknown == 0
         let gateways = (run.scenario.gateways == nil ? [] : GatewayCheck.Invariant.allCases).map { invariant in
             let check = run.gateways
             let sent = run.gateways?.sent ?? 0
@@ -46,12 +47,18 @@ extension ReportPage {
             let holds = found.missing == 0 && found.unchecked > 0 ? nil : found.missing == 0
             return [row("A query finds every accepted payment.", found.accepted.counted("payment"), holds)]
         }
+        let replicas =
+            run.isElsewhere
+            ? row(
+                "The replicas agree with a replay of a backup.", (audit?.replicasCompared ?? 0).counted("replica"),
+                agree)
+            : row("The logs of all replicas agree, and can be read.", "all nodes", agree)
         return (queried ?? []) + [
-            row("The logs of all replicas agree, and can be read.", "all nodes", agree),
+            replicas,
             row("Durability: every acknowledged outcome is in the logs.", outcomes, audit.map { $0.missing == 0 }),
             row("Idempotency: no payment is booked twice.", outcomes, audit.map { $0.duplicated == 0 }),
             row("Conservation: debits equal credits.", "all accounts", audit.map { $0.imbalance == 0 }),
-            row("A query resolves every payment in doubt.", run.load.unknown.counted("payment"), run.unknown == 0),
+            row("A query resolves every payment in doubt.", run.load.unknown.counted("payment"), isResolved),
             row("Liveness: every shard accepts payments after the last fault.", run.shards.counted("shard"), isLive),
         ] + parts + gateways
     }
@@ -65,7 +72,7 @@ extension ReportPage {
             "The capacity of separate machines. When a node was down, the others had its share of the CPU.",
         ]
         // The last three gaps apply only if all nodes run on one machine.
-        if run.confirmation != nil { gaps.removeLast(3) }
+        if run.isElsewhere { gaps = [gaps[0], "The files on the nodes' disks, which no backup reads in full."] }
         if !missing.isEmpty {
             gaps.append("Faults of these kinds: \(missing.map(\.name).joined(separator: ", ")).")
         }

@@ -6,7 +6,7 @@ extension ReportPage {
     /// The first screen: the verdicts, and how to repeat the run.
     static func summary(_ run: RunRecord, _ evaluation: Evaluation) -> Markup {
         let recovery = run.lastingOutage == nil ? ", and in the end every shard accepted payments" : ""
-        let harm = run.confirmation == nil ? "lost or duplicated" : "lost"
+        let harm = run.audit == nil ? "lost" : "lost or duplicated"
         func line(_ name: String, _ verdict: Verdict, _ texts: [String]) -> Markup {
             let sentences = texts.map { "\($0.sentence)." }.joined(separator: " ")
             return "<p class='lead'><b>\(name)</b> \(Mark.verdict(verdict.rawValue)) \(sentences)</p>\n"

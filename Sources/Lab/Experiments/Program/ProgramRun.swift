@@ -169,7 +169,7 @@ actor ProgramRun {
     /// Ends the program, and returns all that the verdict needs. Call it after the last fault.
     func finish(after run: RunRecord) async throws -> ProgramRecord {
         record.isComplete = false
-        guard !run.interrupted, run.lastingOutage == nil else { return snapshot }
+        guard !run.isCutOff, run.lastingOutage == nil else { return snapshot }
         do {
             try await cancelWhenGracefulShutdown { try await self.windDown(faults: run.faults) }
         } catch  where Task.isShuttingDownGracefully {

@@ -1,14 +1,14 @@
-import ServiceLifecycle
 import SuanpanAdmin
 import SuanpanAudit
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanCommandSupport
 import SuanpanSupervisor
+import SuanpanText
 import SuanpanWorkspace
 
-/// What takes the place of the audit if the disks are on other machines: the cluster is queried for every payment that
-/// it has acknowledged as accepted.
+/// The check of a cluster on other machines that needs no backup: the cluster is queried for every payment that it has
+/// acknowledged as accepted.
 package struct Confirmation: Codable, Hashable, Sendable {
     /// The ids of one query. A small one gets its reply even from a slow node between two elections.
     private static let batch = 256
@@ -21,20 +21,25 @@ package struct Confirmation: Codable, Hashable, Sendable {
 
     package init() {}
 
-    init(journal: String, in workspace: Workspace) async throws {
-        guard let ids = try await onThread({ Auditor.acceptedPayments(in: journal) }) else {
-            throw Failure(.experiment, "the journal \(journal) cannot be read")
+    init(journal: String, in workspace: Workspace, progress: Checks.Progress) async throws {
+        let slots = try workspace.topology().slots
+        let shards = try await onThread {
+            Auditor.acceptedPayments(in: journal).map { Array(Dictionary(grouping: $0, by: slots.route).values) }
         }
+        guard let shards else { throw Failure(.experiment, "the journal \(journal) cannot be read") }
+        let count = shards.reduce(0) { $0 + $1.count }
         let client = try workspace.admin.asRegulator(timeout: .seconds(30))
         defer { client.close() }
         // A shard that is unavailable must not hide what the others know.
-        for ids in Dictionary(grouping: ids, by: { client.topology.slots.route($0) }).values {
+        for ids in shards {
             var isAvailable = true
             for first in stride(from: 0, to: ids.count, by: Self.batch) {
+                try Task.checkCancellation()
                 let part = Array(ids[first...].prefix(Self.batch))
-                let decisions = isAvailable && !Task.isShuttingDownGracefully ? try? await client.query(part) : nil
+                let decisions = isAvailable ? try? await client.query(part) : nil
                 isAvailable = decisions != nil
                 add(decisions, of: part.count)
+                progress("queried \(accepted.counted("payment"))", Double(accepted) / Double(count))
             }
         }
     }
@@ -54,6 +59,10 @@ package struct Confirmation: Codable, Hashable, Sendable {
 }
 
 extension RunRecord {
-    /// The acknowledged payments that are lost; `nil` = nobody has checked it.
-    var lost: UInt64? { audit?.missing ?? confirmation?.missing }
+    /// The acknowledged payments that are lost; `nil` = nobody has checked it. A backup counts too, because a run
+    /// audits only one that reaches the commit index of every shard.
+    var lost: UInt64? { [audit?.missing, confirmation?.missing].compactMap { $0 }.max() }
+
+    /// Whether the nodes ran on other machines.
+    var isElsewhere: Bool { confirmation != nil || unchecked?.contains(.queries) == true }
 }

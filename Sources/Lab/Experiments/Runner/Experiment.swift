@@ -66,49 +66,79 @@ package struct Experiment: Sendable {
     package var progress: @Sendable (Progress) async throws -> Void = { _ in }
     /// The user's program, which runs beside the load.
     var program: ProgramRun.Settings?
+    /// Gets the progress of the checks after the load.
+    var log: Testbed.Log = { _ in }
+    /// With a budget, the load ends before a disk is full.
+    var budget: RunBudget?
+    var spare: SpareSpace?
+    /// Gets what is known at an interruption, if faults must still end. That may take longer than the caller lives.
+    var interrupted: @Sendable (RunRecord) -> Void = { _ in }
 
     package init(_ scenario: Scenario, on testbed: Testbed) {
         self.scenario = scenario
         self.testbed = testbed
     }
 
-    /// A graceful shutdown during the measurement ends the run early, with a record that says so.
+    /// A graceful shutdown after the warm-up ends the run within seconds, with a record that says what it has left out.
     ///
     /// - Throws: an error if the experiment cannot run. What it finds out about the cluster is in the record.
     package func run() async throws -> RunRecord {
         precondition(scenario.load.percent == nil, "a rate in percent needs `Scenario.withMeasuredRate` first")
         try await check()
         let parties = try Parties(scenario, testbed, program: program, keepsBooks: checksBooks && testbed.isOwn)
+        let checks = Checks(log: log)
         var record: RunRecord
         let books: GatewayBooks?
         do {
             try await parties.start()
             let run = try await Run(self, parties)
             record = try await run.measure()
+            checks.omitted = record.unchecked ?? []
             record.program = try await parties.program?.finish(after: record)
-            if record.program != nil, Task.isShuttingDownGracefully { record.interrupted = true }
-            books = try await parties.gatewayBooks(after: record)
+            books = try await parties.gatewayBooks(after: record, checks)
             if let waits = await parties.gateways?.waits(on: run.clock) { record.add(waits) }
-            record.repeats = try await parties.repeats(after: record)
-            record.books = try await parties.closeBooks(after: record)
+            record.repeats = try await parties.repeats(after: record, checks)
+            record.books = try await parties.closeBooks(after: record, checks)
         } catch {
             await parties.stop()
+            if !Task.isShuttingDownGracefully { await parties.keepNotifications() }
             throw error
         }
         await parties.stop()
-        guard stopsTestbed else { return record }
-        for node in try await testbed.stop() where record.lastingOutage == nil && !record.interrupted {
-            record.failures.append("node \(node) did not shut down cleanly and had to be killed")
+        if stopsTestbed { try await audit(&record, books, checks) }
+        record.unchecked = checks.omitted
+        record.interrupted = Task.isShuttingDownGracefully
+        if checks.lackedDisk, record.lowDisk == nil { record.lowDisk = "the disk became full during the checks" }
+        return record
+    }
+
+    /// Stops a cluster that belongs to the testbed, and checks what the nodes have stored.
+    private func audit(_ record: inout RunRecord, _ books: GatewayBooks?, _ checks: Checks) async throws {
+        let workspace = testbed.workspace
+        if testbed.isOwn {
+            let killed = try await checks.perform("stopping the nodes", for: nil) { _ in try await testbed.stop() }
+            for node in killed ?? [] where record.lastingOutage == nil && !record.isCutOff {
+                record.failures.append("node \(node) did not shut down cleanly and had to be killed")
+            }
         }
-        if let books { record.gateways = try await testbed.workspace.check(books) }
+        if let books {
+            record.gateways = try await checks.perform("searching the files for personal data", for: .gateways) { _ in
+                try await workspace.check(books)
+            }
+        }
+        guard let journal else { return }
+        guard !testbed.isElsewhere else {
+            // The audit cannot tell the end of a backup from a loss, so the cluster is asked as well.
+            record.confirmation = try await checks.perform("querying the accepted payments", for: .queries) {
+                try await Confirmation(journal: journal, in: workspace, progress: $0)
+            }
+            return try await checks.auditBackup(of: workspace, journal: journal, into: &record)
+        }
         let notifications =
             record.books != nil && scenario.subscribers?.areReading == true ? testbed.notifications : nil
-        if let journal, testbed.isElsewhere {
-            record.confirmation = try await Confirmation(journal: journal, in: testbed.workspace)
-        } else if let journal {
-            record.audit = try await testbed.workspace.audit(journal: journal, notifications: notifications)
+        record.audit = try await checks.perform("auditing the nodes' logs", for: .audit) {
+            try await workspace.audit(journal: journal, notifications: notifications, progress: $0)
         }
-        return record
     }
 
     /// Throws an error if the scenario needs what a cluster that runs already does not have.

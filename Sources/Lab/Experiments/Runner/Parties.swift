@@ -118,27 +118,46 @@ final class Parties {
     }
 
     /// `nil` if the scenario has no gateways, or the run has not reached its end.
-    func gatewayBooks(after run: RunRecord) async throws -> GatewayBooks? {
-        guard let gateways, let count = scenario.gateways?.count, run.lastingOutage == nil, !run.interrupted else {
+    func gatewayBooks(after run: RunRecord, _ checks: Checks) async throws -> GatewayBooks? {
+        guard let gateways, let count = scenario.gateways?.count, mayCheck(.gateways, after: run, checks) else {
             return nil
         }
         let processes = count + run.faults.count { $0.kind == .gateway }
-        return try await cancelWhenGracefulShutdown { try await gateways.closeBooks(processes: processes) }
+        return try await checks.perform("closing the books of the gateways", for: .gateways) { _ in
+            try await gateways.closeBooks(processes: processes)
+        }
     }
 
     /// `nil` if no payments were stored, or the run has not reached its end.
-    func repeats(after run: RunRecord) async throws -> RunRecord.Repeats? {
-        guard let stored, run.lastingOutage == nil, !run.interrupted else { return nil }
-        return try await cancelWhenGracefulShutdown { try await stored.sendAgain() }
+    func repeats(after run: RunRecord, _ checks: Checks) async throws -> RunRecord.Repeats? {
+        guard let stored, mayCheck(.repeats, after: run, checks) else { return nil }
+        return try await checks.perform("repeating stored payments", for: .repeats) { _ in try await stored.sendAgain()
+        }
     }
 
     /// `nil` if nobody keeps books, or if some payment may still be open.
-    func closeBooks(after run: RunRecord) async throws -> BookCheck? {
-        guard let bookkeeper, run.lastingOutage == nil, !run.interrupted, run.unknown == 0 else { return nil }
+    func closeBooks(after run: RunRecord, _ checks: Checks) async throws -> BookCheck? {
+        guard let bookkeeper else { return nil }
+        guard mayCheck(.books, after: run, checks), run.unknown == 0 else {
+            guard !run.isCutOff else { return nil }
+            _ = try await checks.perform("keeping the notifications", for: nil) { await bookkeeper.abandon($0) }
+            return nil
+        }
         let bureaus = readers
         let settles = scheduled != nil
-        return try await cancelWhenGracefulShutdown { try await bookkeeper.close(bureaus: bureaus, settles: settles) }
+        return try await checks.perform("closing the books", for: .books) {
+            try await bookkeeper.close(bureaus: bureaus, settles: settles, progress: $0)
+        }
     }
+
+    /// Whether the cluster has recovered, which these checks need. If the run gave it no time, the check is omitted.
+    private func mayCheck(_ check: RunRecord.Check, after run: RunRecord, _ checks: Checks) -> Bool {
+        if run.isCutOff { checks.omitted.append(check) }
+        return run.lastingOutage == nil && !run.isCutOff
+    }
+
+    /// Writes the journal of the subscribers after an error.
+    func keepNotifications() async { await bookkeeper?.abandon { _, _ in } }
 
     func stop() async {
         await program?.stop()
@@ -147,7 +166,6 @@ final class Parties {
         for client in clients { client.close() }
         // If this fails, the supervisor has ended, and its children with it.
         for name in children { try? await testbed.supervisor.stop(name) }
-        bookkeeper?.abandon()
     }
 }
 

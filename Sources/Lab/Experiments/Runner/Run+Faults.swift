@@ -192,18 +192,9 @@ extension Run {
     }
 
     private func miss(_ step: Scenario.Step, _ why: String) async throws {
-        let fault = missed(step, why)
+        let fault = RunRecord.Fault(missing: step, why, at: clock.now)
         record.faults.append(fault)
         try await experiment.progress(.missed(fault))
-    }
-
-    /// The record of a step that was not injected.
-    func missed(_ step: Scenario.Step, _ why: String) -> RunRecord.Fault {
-        let kind = step.fault.kind
-        var fault = RunRecord.Fault(
-            number: step.number, kind: kind, text: kind.noun, mechanism: "", nodes: [], begin: clock.now)
-        fault.failure = why
-        return fault
     }
 
     /// Tells the load which banks and quorums the faults have stopped now.
@@ -215,5 +206,14 @@ extension Run {
         for shard in status.shards.map(\.id) {
             quorums.see(shard, stopped.contains(shard) ? Self.noQuorum : "", at: clock.now)
         }
+    }
+}
+
+extension RunRecord.Fault {
+    /// The record of a step that was not injected.
+    init(missing step: Scenario.Step, _ why: String, at time: Double) {
+        let kind = step.fault.kind
+        self.init(number: step.number, kind: kind, text: kind.noun, mechanism: "", nodes: [], begin: time)
+        failure = why
     }
 }

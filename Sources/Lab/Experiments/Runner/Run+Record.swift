@@ -3,6 +3,7 @@ import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanSupervisor
+import SuanpanWorkload
 import SuanpanWorkspace
 
 /// The end of a run.
@@ -16,8 +17,20 @@ extension Run {
         return run
     }
 
+    func reportInterruption() {
+        var run = recordSoFar
+        guard run.faults.contains(where: { $0.end == nil && $0.failure == nil }) else { return }
+        let sum = LoadInterval(joining: run.tenths, number: 0)
+        (run.load.sent, run.accepted, run.rejected, run.refused) = (sum.sent, sum.accepted, sum.rejected, sum.refused)
+        run.started = clock.wall.milliseconds
+        run.unchecked = [.recovery, .books, .audit]
+        experiment.interrupted(run)
+    }
+
     /// Ends the load, and collects everything that was measured.
     func finish() async throws -> RunRecord {
+        experiment.log("ending the load")
+        experiment.spare?.release(keeping: 0.5)
         for change in changes { await change.cancel() }
         if experiment.heals { await heal() }
         for position in faults.indices where !experiment.heals && faults[position].record.end == nil {
@@ -26,7 +39,7 @@ extension Run {
         try await meter.end(into: &record)
         if record.scenario.subscribers?.areReading == true { record.feeds = try parties.feeds.figures() }
         let result = try await load.finish()
-        if record.lastingOutage == nil, !record.interrupted { record.windows = try await parties.windows() }
+        if record.lastingOutage == nil, !record.isCutOff { record.windows = try await parties.windows() }
         // After an interruption, nobody has waited for these nodes.
         let children = try await supervisor.children()
         for position in faults.indices where !faults[position].isOver {
@@ -34,7 +47,7 @@ extension Run {
         }
         let known = record.faults.map(\.number) + faults.map(\.record.number) + changes.map(\.record.number)
         record.faults += record.scenario.steps.filter { !known.contains($0.number) && !skipped.contains($0.number) }
-            .map { missed($0, "the run was over before it began") }
+            .map { RunRecord.Fault(missing: $0, "the run was over before it began", at: clock.now) }
 
         var run = recordSoFar
         run.load = result
@@ -61,6 +74,7 @@ extension Run {
         // Only a verdict needs every outcome, and a verdict needs the journal.
         if experiment.journal != nil { try await resolve(result.unanswered, in: &run) }
         run.interrupted = Task.isShuttingDownGracefully
+        run.unchecked = run.isCutOff ? [.recovery] : []
         return run
     }
 

@@ -126,8 +126,13 @@ final class Run {
         do {
             parties.feeds.begin()
             try await meter.begin()
-            try await waitUntil(every: .milliseconds(pause.tick), for: .seconds(Scenario.Load.endless), tick)
+            do {
+                try await waitUntil(every: .milliseconds(pause.tick), for: .seconds(Scenario.Load.endless), tick)
+            } catch  where Task.isShuttingDownGracefully {
+                // The same signal may have ended the nodes. What was measured still counts.
+            }
             record.interrupted = Task.isShuttingDownGracefully
+            if record.interrupted { reportInterruption() }
             return try await finish()
         } catch {
             await abortCommands()
@@ -139,7 +144,9 @@ final class Run {
 
     /// Does what is due. Returns whether the measurement is over.
     private func tick() async throws -> Bool {
-        guard !Task.isShuttingDownGracefully, record.lastingOutage == nil, load.isSending else { return true }
+        guard !Task.isShuttingDownGracefully, record.lastingOutage == nil, load.isSending, !record.isCutOff else {
+            return true
+        }
         if !hasBaseline, clock.now >= scenario.load.steady { endBaseline() }
         while let due = timeline.due(at: clock.now) {
             switch due.action {
@@ -161,6 +168,7 @@ final class Run {
         } else if wanted.seconds == nil, wanted.payments == nil {
             return experiment.isOver == nil && hasBaseline && timeline.origin < .infinity
         }
+        if record.lowDisk != nil { return true }
         return clock.now - timeline.origin >= wanted.seconds ?? 0 && load.accepted >= wanted.payments ?? 0
     }
 
@@ -217,6 +225,7 @@ final class Run {
         }
         try await watchChanges()
         updateExcuses()
+        watchDisks()
         if faults.allSatisfy(\.isOver), sample.status.nodes.allSatisfy({ $0.state == .stopped }) {
             record.lastingOutage =
                 "all nodes have ended: see \(testbed.log(of: sample.status.nodes[0].id))"

@@ -239,8 +239,14 @@ package struct RunRecord: Codable, Sendable {
     /// The same for limits of the service that only a case of the benchmark has.
     package var serviceFailures: [String] = []
     package var audit: AuditReport?
-    /// In place of `audit`, if the nodes run on other machines.
+    /// Only if the nodes run on other machines. `audit` is then that of a backup.
     package var confirmation: Confirmation?
+    /// Why such a run has no backup to audit.
+    package var whyNoBackup: String?
+    /// What was left out, mostly because of an interruption or a full disk.
+    package var unchecked: [Check]?
+    /// What a lack of disk space did to the run, as a sentence.
+    package var lowDisk: String?
     package var interrupted = false
 
     package init(_ scenario: Scenario, nodes: [Node], shards: Int) {

@@ -22,23 +22,36 @@ package struct RunTimeline: Sendable {
     }
 
     /// The time from which the steps count. While it is infinite, only the steps at 0 begin, and none ends.
-    package var origin = 0.0
+    package var origin = 0.0 {
+        didSet { next = earliest }
+    }
     private let steps: [Scenario.Step]
-    private var states: [State]
+    /// The position of each step, by its number.
+    private let positions: [Int: Int]
+    private var states: [State] {
+        didSet { next = earliest }
+    }
+    /// What is due next. A run asks hundreds of times a second, and a long one has hundreds of steps.
+    private var next: Due?
 
     package init(_ steps: [Scenario.Step]) {
         self.steps = steps
+        positions = Dictionary(zip(steps.map(\.number), steps.indices)) { first, _ in first }
         states = steps.map { _ in .waits(until: 0) }
+        next = earliest
     }
 
     package var isOver: Bool {
-        states.allSatisfy { state in
+        // The last steps end last.
+        states.reversed().allSatisfy { state in
             if case .over = state { true } else { false }
         }
     }
 
     /// What is due first, if anything is due now. It stays due until the run says that it has happened.
-    package func due(at now: Double) -> Due? {
+    package func due(at now: Double) -> Due? { next.flatMap { $0.time <= now ? $0 : nil } }
+
+    private var earliest: Due? {
         let all = steps.indices.compactMap { position -> Due? in
             let step = steps[position]
             switch states[position] {
@@ -50,7 +63,7 @@ package struct RunTimeline: Sendable {
             case .ended, .over: return nil
             }
         }
-        return all.filter { $0.time <= now }.min { $0.time < $1.time }
+        return all.min { $0.time < $1.time }
     }
 
     /// When a step begins; `nil` = not known yet.
@@ -58,15 +71,13 @@ package struct RunTimeline: Sendable {
         switch step.begins {
         case .at(let time): return time == 0 ? 0 : origin + time
         case .after(let number):
-            guard let position = index(of: number), case .over(let time) = states[position] else { return nil }
+            guard let position = positions[number], case .over(let time) = states[position] else { return nil }
             return time + step.wait
         }
     }
 
-    private func index(of number: Int) -> Int? { steps.firstIndex { $0.number == number } }
-
     private mutating func set(_ number: Int, _ state: State) {
-        if let position = index(of: number) { states[position] = state }
+        if let position = positions[number] { states[position] = state }
     }
 
     /// A step cannot begin yet.

@@ -6,14 +6,25 @@ import SuanpanWorkload
 import SuanpanWorkspace
 
 extension Scenario {
-    /// If the rate is a percentage, measures the capacity in a short trial, and returns the scenario with that share of
-    /// it. The trial has the same cluster, load, banks and subscribers, but no faults.
-    ///
-    /// - Parameter workspace: has the cluster that runs. If the scenario has its own `cluster`, the trial makes one
-    ///   there and removes it again, so that the run begins without the payments of the trial.
+    /// If the rate is a percentage, returns the scenario with that share of `measuredCapacity`.
     func withMeasuredRate(in workspace: Workspace, log: @escaping Testbed.Log) async throws -> Scenario {
         guard let percent = load.percent else { return self }
         log("measuring the capacity, because the rate is \(percent)% of it")
+        let capacity = try await measuredCapacity(in: workspace)
+        var scenario = self
+        scenario.load.rate = (capacity * Double(percent) / 100).roughRate
+        scenario.load.percent = nil
+        scenario.load.capacity = Int(capacity)
+        scenario.load.isOverload = load.isOverload || percent > 100
+        log("    capacity \(Readable.whole(capacity)) TPS, so the rate is \(scenario.load.rate!.grouped) TPS")
+        return scenario
+    }
+
+    /// The TPS of a short trial, which has the same cluster, load, banks and subscribers, but no faults.
+    ///
+    /// - Parameter workspace: has the cluster that runs. If the scenario has its own `cluster`, the trial makes one
+    ///   there and removes it again, so that the run begins without the payments of the trial.
+    func measuredCapacity(in workspace: Workspace) async throws -> Double {
         let testbed = try await cluster == nil ? Testbed.attach(to: workspace) : Testbed.start(for: self, in: workspace)
         var experiment = Experiment(trial, on: testbed)
         // The journal and the books cost CPU time, which the run will lack too.
@@ -33,13 +44,7 @@ extension Scenario {
         guard capacity >= 1 else {
             throw Failure(.experiment, "the cluster served no payment in the trial: give the load a 'rate' in TPS")
         }
-        var scenario = self
-        scenario.load.rate = (capacity * Double(percent) / 100).roughRate
-        scenario.load.percent = nil
-        scenario.load.capacity = Int(capacity)
-        scenario.load.isOverload = load.isOverload || percent > 100
-        log("    capacity \(Readable.whole(capacity)) TPS, so the rate is \(scenario.load.rate!.grouped) TPS")
-        return scenario
+        return capacity
     }
 
     private var trial: Scenario {

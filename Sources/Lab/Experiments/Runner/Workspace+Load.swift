@@ -107,12 +107,9 @@ extension Workspace {
         }
     }
 
-    /// Replays a backup. If it is of this workspace's cluster, compares it with the nodes that run.
-    package func audit(
-        backup: String, journal: String?, notifications: String? = nil, scope: AuditScope = AuditScope(),
-        progress: @escaping @Sendable (String, Double) -> Void = { _, _ in }
-    ) async throws -> AuditReport {
-        let states = ((try? await admin.reports()) ?? []).flatMap { node in
+    /// What the nodes that run say of their replicas now.
+    package func reportedStates() async -> [ReportedState] {
+        ((try? await admin.reports()) ?? []).flatMap { node in
             node.shards.compactMap { shard in
                 shard.runningHash.flatMap { UInt64($0, radix: 16) }.map {
                     ReportedState(
@@ -121,7 +118,14 @@ extension Workspace {
                 }
             }
         }
-        return try await onThread {
+    }
+
+    /// Replays a backup, and compares it with those states that are of its cluster.
+    package func audit(
+        backup: String, states: [ReportedState], journal: String?, notifications: String? = nil,
+        scope: AuditScope = AuditScope(), progress: @escaping @Sendable (String, Double) -> Void = { _, _ in }
+    ) async throws -> AuditReport {
+        try await onThread {
             Auditor.run(
                 backup: backup, states: states, journal: journal, notifications: notifications, scope: scope,
                 progress: progress)

@@ -131,8 +131,10 @@ package enum Auditor {
             findings.note(
                 "\(rest) of \(states.count) running replicas were not compared: the backup lacks their last entry")
         }
-        findings.report.leftOut.append(
-            "the sums of windows that some shard has not closed in the backup: its logs end at different moments")
+        if !replay.endsTogether {
+            findings.report.leftOut.append(
+                "the sums of windows that some shard has not closed in the backup: its logs end at different moments")
+        }
         return finish(replay, journal, notifications, scope, findings, progress)
     }
 
@@ -216,7 +218,7 @@ package enum Auditor {
         if replay.directory.isComplete, let fault = replay.windows.fault { findings.problem(fault) }
         // Without the complete replay of all shards these sums mean nothing.
         guard replay.shards.allSatisfy(\.isComplete) else { return }
-        findings.report.balances = replay.streams.balances(of: models, onlyClosed: replay.isBackup)
+        findings.report.balances = replay.streams.balances(of: models, onlyClosed: !replay.endsTogether)
         findings.report.cash = replay.windows.cash(of: models)
         for balance in findings.report.balances {
             findings.report.imbalance += balance.difference

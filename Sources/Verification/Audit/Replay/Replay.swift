@@ -35,6 +35,10 @@ final class Replay {
         }
     }
 
+    /// Whether no shard has used what the replay of another one lacks. Only then must open windows balance too. A
+    /// backup ends like that if the cluster was quiet, unless the totals of an epoch are in the way.
+    var endsTogether: Bool { !isBackup || streams.fitTogether && shards.allSatisfy { $0.log.epoch == .zero } }
+
     /// `nil` if there is no shard with this number.
     func shard(_ number: UInt64) -> ShardReplay? {
         number >= 1 && number <= UInt64(shards.count) ? shards[Int(number) - 1] : nil

@@ -140,6 +140,9 @@ final class StreamBook {
         pairs { $0.confirmedThrough > $0.appliedThrough && !StreamCursor(number: $0.confirmedThrough).isStart }
     }
 
+    /// Whether all applied batches were closed, and all confirmed ones applied.
+    var fitTogether: Bool { unapplied.isEmpty && streams.allSatisfy { $0.appliedThrough <= $0.closedThrough } }
+
     private func pairs(where isMeant: (Stream) -> Bool) -> [(source: Int, destination: Int)] {
         streams.indices.filter { isMeant(streams[$0]) }.map { ($0 / (shardCount + 1), $0 % (shardCount + 1)) }
     }

@@ -1,0 +1,61 @@
+import ServiceLifecycle
+import SuanpanAdmin
+import SuanpanAudit
+import SuanpanCommandSupport
+import SuanpanFiles
+import SuanpanSupervisor
+import SuanpanText
+import SuanpanWorkspace
+
+/// The audit of a cluster whose disks are on other machines.
+extension Checks {
+    /// Takes a backup, and audits it with the journal. If there is no backup, the record says why.
+    func auditBackup(of workspace: Workspace, journal: String, into record: inout RunRecord) async throws {
+        guard !Task.isShuttingDownGracefully else { return omitted.append(.audit) }
+        // A backup has the cluster's secret, and people pass the folder of a run around.
+        let temporary = Workspace.temporary()
+        let folder = temporary.root
+        do {
+            record.audit = try await temporary.removing {
+                let states = try await perform("taking a backup of the cluster", for: .audit) {
+                    try await workspace.backUp(into: folder, progress: $0)
+                }
+                guard let states else { return nil }
+                return try await perform("auditing the backup", for: .audit) {
+                    try await workspace.audit(backup: folder, states: states, journal: journal, progress: $0)
+                }
+            }
+        } catch let failure as Failure {
+            record.whyNoBackup = failure.message
+            // These are limits of this machine. Any other reason casts doubt on the cluster.
+            if ![.certificate, .nodeRefused, .file].contains(failure.code) { omitted.append(.audit) }
+        }
+    }
+}
+
+extension Workspace {
+    /// Copies all that the shards have committed by now. Returns states of the replicas that the backup includes.
+    fileprivate func backUp(into folder: String, progress: Checks.Progress) async throws -> [ReportedState] {
+        guard FileStore.exists(certificates.certificate("backup")) else {
+            throw Failure(.certificate, "a backup needs backup.pem and backup.key among the workspace's certificates")
+        }
+        try FileStore.makeDirectory(folder, mode: 0o700)
+        let room = RunBudget.roomForBackup(in: folder)
+        let states = await reportedStates()
+        // Only a leader knows what is committed.
+        let commits = try await poll(for: .seconds(10)) { () -> [UInt64]? in
+            let shards = try await survey().shards.sorted { $0.id < $1.id }
+            return shards.allSatisfy { $0.leader != nil } ? shards.map(\.commit) : nil
+        }
+        guard let commits else { throw Failure(.unavailable, "a backup needs a leader in every shard") }
+        try await BackupService(self, target: folder).copy(through: commits) { bytes, done in
+            progress("copied \((bytes >> 20).grouped) MiB", done)
+            guard Double(bytes) > room else { return }
+            throw Failure(
+                .file,
+                "a backup is too large: the memory and the disk of $TMPDIR allow \(room.bytes), which was enough "
+                    + "for \(done.wholePercent) of the entries")
+        }
+        return states
+    }
+}

@@ -1,0 +1,92 @@
+import Glibc
+import ServiceLifecycle
+import SuanpanCommandSupport
+import SuanpanWorkspace
+import Synchronization
+
+extension RunRecord {
+    /// A part of the verdict that a run may have to leave out.
+    package enum Check: String, Codable, Sendable {
+        /// The time after the last fault, in which the cluster must serve the load again.
+        case recovery
+        case gateways, repeats, books, queries, audit
+
+        /// What the verdict says if it was left out.
+        var omission: String {
+            switch self {
+            case .recovery: "the recovery after the last fault was not checked"
+            case .gateways: "the gateways were not checked"
+            case .repeats: "no stored payment was sent again"
+            case .books: "notifications, statements and settlements were not checked"
+            case .queries: "the accepted payments were not queried"
+            case .audit: "the ledger was not audited"
+            }
+        }
+    }
+
+    /// Whether the load has ended at once, so that the cluster had no time to recover.
+    var isCutOff: Bool { unchecked?.contains(.recovery) ?? interrupted }
+}
+
+/// Takes the steps that follow the load. Each may need minutes, so it shows progress, and an interruption ends it.
+final class Checks {
+    /// Takes what a step does now, and the part of that which is done, from 0 to 1.
+    typealias Progress = @Sendable (String, Double) -> Void
+
+    /// How long the steps may go on after an interruption. That is enough to audit a short run.
+    private static let grace = Duration.seconds(2)
+    private static let betweenLines = Duration.seconds(3)
+
+    var omitted: [RunRecord.Check] = []
+    /// Whether a step was left out because its disk was full.
+    private(set) var lackedDisk = false
+    private let log: Testbed.Log
+    private var deadline: ContinuousClock.Instant?
+
+    init(log: @escaping Testbed.Log) { self.log = log }
+
+    private var isOverdue: Bool {
+        if deadline == nil, Task.isShuttingDownGracefully { deadline = .now + Self.grace }
+        return deadline.map { $0 <= .now } ?? false
+    }
+
+    /// Returns `nil` if the step was left out. Its work is then cancelled, but not awaited: a thread may not notice.
+    ///
+    /// - Parameter check: what the verdict lacks without this step.
+    func perform<Value: Sendable>(
+        _ activity: String, for check: RunRecord.Check?,
+        _ work: @escaping @Sendable (_ progress: @escaping Progress) async throws -> Value
+    ) async throws -> Value? {
+        do {
+            if !isOverdue, let value = try await watch(activity, work) { return value }
+        } catch let failure as Failure where failure.systemError == ENOSPC {
+            lackedDisk = true
+        } catch  where Task.isShuttingDownGracefully {
+            // The same signal may have ended the nodes.
+        }
+        if let check { omitted.append(check) }
+        return nil
+    }
+
+    private func watch<Value: Sendable>(
+        _ activity: String, _ work: @escaping @Sendable (_ progress: @escaping Progress) async throws -> Value
+    ) async throws -> Value? {
+        log(activity)
+        let state = Mutex((text: "still at work", isOver: false))
+        let task = Task {
+            defer { state.withLock { $0.isOver = true } }
+            return try await work { text, done in state.withLock { $0.text = "\(text) (\(done.wholePercent))" } }
+        }
+        defer { task.cancel() }
+        let start = ContinuousClock.now
+        var shown = start
+        while !state.withLock({ $0.isOver }) {
+            if isOverdue { return nil }
+            try await Task.sleep(for: .milliseconds(20))
+            guard shown + Self.betweenLines <= .now else { continue }
+            shown = .now
+            log("    \((shown - start).components.seconds) s: \(state.withLock { $0.text })")
+        }
+        return try await task.value
+    }
+}
