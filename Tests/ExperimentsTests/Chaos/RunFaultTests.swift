@@ -52,8 +52,8 @@ struct RunFaultTests {
         #expect(RunRecord.LogLine("Fatal error: it is 12:00 on 2026-11-23", of: 3, start: start) == nil)
 
         var fault = RunRecord.Fault(number: 1, kind: .kill, text: "", mechanism: "", nodes: [3], begin: 5)
-        #expect(!line.isNear([fault]) && !line.isNear([]))
+        #expect([line].near([fault]).isEmpty && [line].near([]).isEmpty)
         fault.end = 8
-        #expect(line.isNear([fault]))
+        #expect([line].near([fault]) == [line] && [line].near([], or: [1...2, 0...9, 3...4]) == [line])
     }
 }

@@ -43,8 +43,8 @@ struct ChaosReport: ParsableCommand {
             throw Failure.usage("a benchmark has no report of its own: name a second result to compare it with")
         }
         let evaluation = Evaluation(record)
-        try output.write(JUnit(), adding: record, named: record.name)
-        output.show(record, in: runs[0])
+        try output.write(JUnit(), adding: evaluation, named: record.name)
+        output.show(evaluation, in: runs[0])
         try write(ReportPage.html(record, evaluation))
         try evaluation.verdict.exit()
     }

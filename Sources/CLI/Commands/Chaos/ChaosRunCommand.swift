@@ -84,12 +84,13 @@ struct ChaosRunCommand: AsyncParsableCommand {
             if let needs = try await run.requireRoom(forRuns: count, on: location.workspace) { Terminal.note(needs) }
             return try await runSeries(of: count, scenario.name, from: seed)
         }
-        run.judged = { try output.write(JUnit(), adding: $0, named: $0.name) }
+        run.judged = { try output.write(JUnit(), adding: $0, named: scenario.name) }
         let record = try await run.run(on: location.workspace)
         let flag = record.scenario.cluster == nil ? location.workspace.dirOption : ""
-        output.show(record, in: run.directory, flag: flag)
+        let evaluation = Evaluation(record)
+        output.show(evaluation, in: run.directory, flag: flag)
         if record.interrupted { throw ExitCode(ExitStatus.interrupted) }
-        try Evaluation(record).verdict.exit()
+        try evaluation.verdict.exit()
     }
 
     private func runSeries(of count: Int, _ scenarioName: String, from first: UInt64) async throws {

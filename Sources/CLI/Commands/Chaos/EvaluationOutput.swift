@@ -19,18 +19,16 @@ struct EvaluationOutput: ParsableArguments {
     }
 
     /// Writes the results of earlier runs, and those of one more.
-    func write(_ earlier: JUnit, adding run: RunRecord, named name: String) throws {
-        guard junit != nil else { return }
+    func write(_ earlier: JUnit, adding evaluation: Evaluation, named name: String) throws {
         var results = earlier
-        results.add(Evaluation(run), named: name)
+        results.add(evaluation, named: name)
         try write(results)
     }
 
     /// Prints the evaluation.
     ///
     /// - Parameter flag: what a repetition needs to find the cluster.
-    func show(_ run: RunRecord, in directory: String, flag: String = "") {
-        let evaluation = Evaluation(run)
+    func show(_ evaluation: Evaluation, in directory: String, flag: String = "") {
         format.render(evaluation.result(in: directory), text: evaluation.text(in: directory, flag: flag))
     }
 }

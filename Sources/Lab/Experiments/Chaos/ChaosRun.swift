@@ -31,8 +31,8 @@ package struct ChaosRun: Sendable {
     package var unlimited: RunRecord.Unlimited?
     /// See `Experiment.allowsCommands`.
     package var allowsCommands = false
-    /// Gets the record as soon as the report is written. To remove the run's files may take a while after that.
-    package var judged: @Sendable (RunRecord) throws -> Void = { _ in }
+    /// Gets the evaluation as soon as the report is written. To remove the run's files may take a while after that.
+    package var judged: @Sendable (Evaluation) throws -> Void = { _ in }
     private let scenario: Scenario
     private let program: [String]
     private var remark: String?
@@ -167,7 +167,7 @@ package struct ChaosRun: Sendable {
         try FileStore.replace("\(directory)/run.json", with: JSON.text(RunFile(runs: [record])))
         try FileStore.replace(file, with: record.scenario.yaml)
         try FileStore.replace("\(directory)/report.html", with: ReportPage.html(record, evaluation))
-        try judged(record)
+        try judged(evaluation)
         return evaluation
     }
 

@@ -37,7 +37,7 @@ extension RunBudget {
             }
         }
         self.init(
-            scenario, shards: status.shards.count { !$0.id.isDirectory },
+            scenario, shards: status.shards.count,
             replicas: status.shards.map(\.replicas.count).max() ?? 1,
             disks: disks, freeMemory: Self.memory)
         if status.nodes.contains(where: { (try? NodeFile(path: existing.nodeFile($0.id)))?.hasSmallDisk == true }) {
@@ -49,7 +49,7 @@ extension RunBudget {
     static func roomForBackup(in directory: String) -> Double {
         let disk = Disk(at: directory)
         let memoryPerByte = checkMemory / StorageCost.Log().perPayment + (disk.isInMemory ? 1 : 0)
-        return min(max(disk.free / 2, disk.free - 2 * StorageCost.reserve), memory / memoryPerByte)
+        return min(max(disk.free / 2, disk.free - 2 * StorageCost.reserve), max(memory - ownMemory, 0) / memoryPerByte)
     }
 
     /// What the machine has available, or the limit of the cgroup if that is less.
@@ -60,7 +60,7 @@ extension RunBudget {
 
     private static func device(of path: String) -> dev_t {
         var status = stat()
-        stat(path, &status)
+        stat(path.nearestExisting, &status)
         return status.st_dev
     }
 }
@@ -68,12 +68,19 @@ extension RunBudget {
 extension RunBudget.Disk {
     /// The disk on which a directory is, or will be. One that does not tell its free bytes limits nothing.
     fileprivate init(at directory: String) {
-        var path = directory
-        while !FileStore.exists(path), let slash = path.lastIndex(of: "/") { path = String(path[..<slash]) }
-        if !FileStore.exists(path) { path = directory.hasPrefix("/") ? "/" : "." }
+        let path = directory.nearestExisting
         self.init(
-            directory: path, nodes: [], hasJournals: false,
+            directory: directory, nodes: [], hasJournals: false,
             free: FileStore.freeBytes(path).map { Double($0) } ?? .infinity)
         isInMemory = FileSystem.of(path)?.isInMemory ?? false
+    }
+}
+
+extension String {
+    /// This path, or the nearest directory above it that exists.
+    fileprivate var nearestExisting: String {
+        if FileStore.exists(self) { return self }
+        guard let slash = lastIndex(of: "/") else { return "." }
+        return slash == startIndex ? "/" : String(self[..<slash]).nearestExisting
     }
 }

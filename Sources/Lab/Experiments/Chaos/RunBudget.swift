@@ -38,6 +38,8 @@ package struct RunBudget: Sendable {
     private static let transfer = 130.0
     /// The bytes of memory that the checks need for each payment. A quarter of them is taken during the load.
     static let checkMemory = 45.0
+    /// The most that the command needs beside that.
+    static let ownMemory = 250e6
 
     package var scenario: Scenario
     /// The TPS that the cluster serves; `nil` = not measured.
@@ -73,16 +75,15 @@ package struct RunBudget: Sendable {
             let elsewhere = largest.map { ", and \($0.bytes) of disk on each node" } ?? ""
             return "\(subject) about \(here.bytes) of disk and \(needs[disks.count].size.bytes) of memory\(elsewhere)"
         }
-        // What is free varies a little, and the next try must not be refused.
-        func fits(_ rate: Double, _ length: Double) -> Bool {
-            self.needs(rate: rate, length: length).allSatisfy { $0.size <= 0.97 * $0.free }
-        }
         func largest(below value: Double, least: Double, where isGood: (Double) -> Bool) -> Int? {
             sequence(first: value) { Double(($0 * 0.98).roughRate) }.prefix { $0 >= least }.first(where: isGood)
                 .map { Int($0) }
         }
-        let lower = largest(below: rate, least: 10) { fits($0, length(at: $0)) }
-        let shorter = largest(below: length(at: rate), least: 10) { fits(rate, $0) }.map {
+        // With --rate, no trial measures the capacity.
+        var unmeasured = self
+        unmeasured.capacity = nil
+        let lower = largest(below: rate, least: 10) { unmeasured.fits(rate: $0, length: length(at: $0)) }
+        let shorter = largest(below: length(at: rate), least: 10) { fits(rate: rate, length: $0) }.map {
             scenario.seed == nil ? "if the load and its faults end after \($0) s" : "with --for \($0)s"
         }
         let remedies = [lower.map { "with --rate \($0)" }, shorter].compactMap { $0 }.joined(separator: ", or ")
@@ -91,6 +92,11 @@ package struct RunBudget: Sendable {
                 + (remedies.isEmpty
                     ? "a lower rate or a shorter load alone is not enough: make room, or use fewer nodes"
                     : "it fits \(remedies)"))
+    }
+
+    /// What is free varies a little, and a run that follows the advice must not be refused.
+    private func fits(rate: Double, length: Double) -> Bool {
+        needs(rate: rate, length: length).allSatisfy { $0.size <= 0.97 * $0.free }
     }
 
     private var rate: Double { scenario.load.rate.map { Double($0) } ?? capacity ?? 0 }
@@ -157,7 +163,8 @@ package struct RunBudget: Sendable {
         let ofNodes = ofNode * Double(disks.filter { $0.directory != nil }.flatMap(\.nodes).count)
         let ofChecks = Self.checkMemory * payments
         // A cluster of the run's own has stopped when the audit begins.
-        return 70e6 + min(500 * payments, 180e6) + (isOwn ? max(ofNodes + ofChecks / 4, ofChecks) : ofNodes + ofChecks)
+        return min(70e6 + 500 * payments, Self.ownMemory)
+            + (isOwn ? max(ofNodes + ofChecks / 4, ofChecks) : ofNodes + ofChecks)
     }
 
     private var nodeCount: Int { max(disks.flatMap(\.nodes).count, 1) }

@@ -39,12 +39,14 @@ extension Workspace {
         guard FileStore.exists(certificates.certificate("backup")) else {
             throw Failure(.certificate, "a backup needs backup.pem and backup.key among the workspace's certificates")
         }
-        try FileStore.makeDirectory(folder, mode: 0o700)
+        do { try FileStore.makeDirectory(folder, mode: 0o700) } catch {
+            throw Failure(.file, "a backup needs a folder in $TMPDIR: \(error)")
+        }
         let room = RunBudget.roomForBackup(in: folder)
         let states = await reportedStates()
         // Only a leader knows what is committed.
         let commits = try await poll(for: .seconds(10)) { () -> [UInt64]? in
-            let shards = try await survey().shards.sorted { $0.id < $1.id }
+            let shards = try await survey().groups.sorted { $0.id < $1.id }
             return shards.allSatisfy { $0.leader != nil } ? shards.map(\.commit) : nil
         }
         guard let commits else { throw Failure(.unavailable, "a backup needs a leader in every shard") }

@@ -29,11 +29,16 @@ extension RunRecord.LogLine {
             text.hasPrefix($0.uppercased()) || text.hasPrefix(#"{"level":"\#($0)"#)
         }
     }
+}
 
-    /// Whether a fault began or ended within a second of this line.
-    package func isNear(_ faults: [RunRecord.Fault]) -> Bool {
-        faults.contains { fault in
-            [fault.begin, fault.end].contains { moment in moment.map { abs($0 - time) <= 1 } ?? false }
+extension [RunRecord.LogLine] {
+    /// The lines within a second of the beginning or end of a fault, and those of the other times, sorted by time.
+    package func near(_ faults: [RunRecord.Fault], or others: [ClosedRange<Double>] = []) -> Self {
+        let around = faults.flatMap { [$0.begin, $0.end ?? $0.begin] }.map { ($0 - 1)...($0 + 1) }
+        var times = (around + others).sorted { $0.lowerBound < $1.lowerBound }[...]
+        return sorted { $0.time < $1.time }.filter { line in
+            times = times.drop { $0.upperBound < line.time }
+            return times.first?.contains(line.time) ?? false
         }
     }
 }

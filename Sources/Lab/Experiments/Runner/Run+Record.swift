@@ -92,9 +92,7 @@ extension Run {
     private func logLines(of run: RunRecord) async -> [RunRecord.LogLine] {
         await readLogs(of: logs.map(\.node))
         let longest = run.outages.sorted { $0.seconds > $1.seconds }.prefix(100).map(\.surroundings)
-        let lines = record.logs.sorted { $0.time < $1.time }
-        let kept = lines.filter { line in line.isNear(run.faults) || longest.contains { $0.contains(line.time) } }
-        return Array(kept.prefix(2_000 + 100 * run.faults.count))
+        return Array(record.logs.near(run.faults, or: longest).prefix(2_000 + 100 * run.faults.count))
     }
 
     /// Queries the outcomes of the payments that the load has left in doubt.
