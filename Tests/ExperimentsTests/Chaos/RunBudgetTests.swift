@@ -53,6 +53,12 @@ struct RunBudgetTests {
         #expect(refused(Double(seconds.1)!) == "")
     }
 
+    @Test func everyBuiltInScenarioFitsAUsualMachine() {
+        for scenario in Scenario.builtIn where scenario.load.percent == nil {
+            #expect(refusal(budget(scenario, disk: 14e9, memory: 4e9)) == "", "\(scenario.name)")
+        }
+    }
+
     @Test func noAdviceIsGivenThatWouldNotHelp() {
         #expect(refusal(budget(peak, disk: 1e9)).contains("make room"))
     }

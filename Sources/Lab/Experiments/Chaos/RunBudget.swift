@@ -113,7 +113,8 @@ package struct RunBudget: Sendable {
         let isChained = scenario.steps.contains { if case .after = $0.begins { true } else { false } }
         let faults = min(length, scenario.plannedEnd) * (isChained ? 1.25 : 1)
         var load = scenario.load
-        load.rate = Int(rate)
+        // A plan needs a rate, and the nodes write a little even without one.
+        load.rate = max(Int(rate), 1)
         load.payments = nil
         load.seconds = max(length, faults) + (scenario.traps?.seconds ?? 0) + Self.recovery
         var steps = load.plan(isOpen: false).steps.map { (rate: $0.rate ?? 0, seconds: $0.seconds) }

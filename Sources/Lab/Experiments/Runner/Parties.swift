@@ -131,7 +131,8 @@ final class Parties {
     /// `nil` if no payments were stored, or the run has not reached its end.
     func repeats(after run: RunRecord, _ checks: Checks) async throws -> RunRecord.Repeats? {
         guard let stored, mayCheck(.repeats, after: run, checks) else { return nil }
-        return try await checks.perform("repeating stored payments", for: .repeats) { _ in try await stored.sendAgain()
+        return try await checks.perform("repeating stored payments", for: .repeats) { _ in
+            try await stored.sendAgain()
         }
     }
 
