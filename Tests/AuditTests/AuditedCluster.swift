@@ -383,7 +383,8 @@ final class AuditedCluster {
     /// - Parameter notifications: what subscribers have heard, as lines of a journal.
     func audit(
         journal withJournal: Bool = true, notifications: [String]? = nil, without missing: [Int] = [],
-        scope: AuditScope = AuditScope(), progress: @escaping @Sendable (String, Double) -> Void = { _, _ in }
+        scope: AuditScope = AuditScope(), isCancelled: @escaping () -> Bool = { false },
+        progress: @escaping @Sendable (String, Double) -> Void = { _, _ in }
     ) -> AuditReport {
         settle()
         save()
@@ -398,7 +399,8 @@ final class AuditedCluster {
         for at in nodes.indices where !missing.contains(at) { directories[nodes[at].log.me.node] = path(of: at) }
         return Auditor.run(
             topology: topology, directories: directories, journal: withJournal ? write(journal, "journal") : nil,
-            notifications: notifications.map { write($0, "heard") }, scope: scope, progress: progress)
+            notifications: notifications.map { write($0, "heard") }, scope: scope, isCancelled: isCancelled,
+            progress: progress)
     }
 
     /// Audits, and expects this verdict.

@@ -38,6 +38,25 @@ struct NotificationTests {
                 && report.missingNotifications == 0)
     }
 
+    /// A step that is cut short must not look like lost payments or missing notifications, nor like a valid audit.
+    @Test func aCancelledAuditEndsEarlyAndProvesNothing() {
+        let notifications = notifications
+        func audit(cancelledAfter limit: Int) -> (report: AuditReport, questions: Int) {
+            var questions = 0
+            let isCancelled = {
+                questions += 1
+                return questions > limit
+            }
+            return (cluster.audit(notifications: notifications, isCancelled: isCancelled), questions)
+        }
+        let all = audit(cancelledAfter: .max).questions
+        for limit in [0, all / 4, all / 2, all - 5, all - 1] {
+            let (report, questions) = audit(cancelledAfter: limit)
+            #expect(report.verdict == .unknown && report.unchecked == ["the audit was cancelled"], "\(report.text)")
+            #expect(questions < limit + 30 && all > 100, "\(questions) of \(all) questions, cancelled after \(limit)")
+        }
+    }
+
     /// `suanpan payment subscribe` prints more about each payment.
     @Test func aRegulatorHearsForEverybody() {
         let more = ", \"isoReason\": null, \"kind\": \"payout\", \"amount\": 5}"

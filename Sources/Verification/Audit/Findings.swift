@@ -3,6 +3,17 @@ final class Findings {
     private static let maximumTexts = 50
 
     var report = AuditReport()
+    /// Whether nobody waits for the result any more. Every long loop asks, and ends early. Once true, it stays true.
+    let isCancelled: () -> Bool
+
+    init(isCancelled: @escaping () -> Bool = { false }) { self.isCancelled = isCancelled }
+
+    /// The report of an audit that has ended early. Steps that were cut short prove nothing, so it has no findings.
+    static var cancelled: AuditReport {
+        let findings = Findings()
+        findings.unchecked("the audit was cancelled")
+        return findings.report
+    }
 
     /// Adds an error. It makes the verdict `invalid`.
     func problem(_ text: @autoclosure () -> String) { add(text, \.problems, \.problemCount) }

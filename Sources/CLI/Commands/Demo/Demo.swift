@@ -68,7 +68,6 @@ struct Demo: Sendable {
             throw Failure(.experiment, "\(killed.named) did not shut down, and had to be killed")
         }
         let report = try await workspace.audit(journal: testbed.journal)
-        try Task.checkCancellation()
         display.end(.audit, DemoFindings.audit(report))
         guard report.verdict != .valid else { return }
         display.close()

@@ -7,6 +7,7 @@ import SuanpanFiles
 import SuanpanText
 import SuanpanWorkload
 import SuanpanWorkspace
+import Synchronization
 
 /// What a load and an audit need to know about a cluster.
 extension Workspace {
@@ -100,10 +101,10 @@ extension Workspace {
         let directories = Dictionary(uniqueKeysWithValues: topology.nodes.map { ($0.id, dataDirectory($0.id)) })
         // Under another topology, a correct log would look invalid.
         try requireUnchanged(topology)
-        return try await onThread {
+        return try await auditOnThread { isCancelled in
             Auditor.run(
                 topology: topology, directories: directories, journal: journal, notifications: notifications,
-                scope: scope, progress: progress)
+                scope: scope, isCancelled: isCancelled, progress: progress)
         }
     }
 
@@ -125,10 +126,24 @@ extension Workspace {
         backup: String, states: [ReportedState], journal: String?, notifications: String? = nil,
         scope: AuditScope = AuditScope(), progress: @escaping @Sendable (String, Double) -> Void = { _, _ in }
     ) async throws -> AuditReport {
-        try await onThread {
+        try await auditOnThread { isCancelled in
             Auditor.run(
                 backup: backup, states: states, journal: journal, notifications: notifications, scope: scope,
-                progress: progress)
+                isCancelled: isCancelled, progress: progress)
         }
     }
+}
+
+/// Runs an audit on a thread of its own. If the task is cancelled, the audit ends early, and this throws.
+private func auditOnThread(
+    _ audit: @escaping @Sendable (_ isCancelled: @escaping () -> Bool) -> AuditReport
+) async throws -> AuditReport {
+    let isCancelled = Atomic(false)
+    let report = try await withTaskCancellationHandler {
+        try await onThread { audit { isCancelled.load(ordering: .relaxed) } }
+    } onCancel: {
+        isCancelled.store(true, ordering: .relaxed)
+    }
+    try Task.checkCancellation()
+    return report
 }

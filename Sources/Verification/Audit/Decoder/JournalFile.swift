@@ -5,6 +5,8 @@ import SuanpanClearingModel
 /// is read.
 final class JournalFile {
     private static let chunkBytes = 1 << 20
+    /// Progress is reported after every so many lines.
+    private static let progressLines = 1_000_000
 
     private let file: DataFile
     private let size: Int
@@ -38,8 +40,16 @@ final class JournalFile {
     }
 
     /// All lines but the losses.
-    func forEachLine(_ body: (JournalLine) -> Void) {
-        read(findings: findings, where: { _ in true }) { if $0.lostAfter == nil { body($0) } }
+    ///
+    /// - Parameter subject: what the lines are, for the text of the progress.
+    func forEachLine(
+        of subject: String, progress: (String, Double) -> Void = { _, _ in }, _ body: (JournalLine) -> Void
+    ) {
+        read(findings: findings, where: { _ in true }) { line in
+            if line.lostAfter == nil { body(line) }
+            guard line.number.isMultiple(of: Self.progressLines) else { return }
+            progress("compared \(line.number) \(subject)", Double(line.end) / Double(size))
+        }
     }
 
     private func read(
@@ -48,7 +58,7 @@ final class JournalFile {
         var parser = JournalParser()
         var offset = 0
         var number = 0
-        while offset < size {
+        while offset < size, !self.findings.isCancelled() {
             guard let bytes = file.bytes(offset, min(Self.chunkBytes, size - offset)) else {
                 return findings.unchecked("\(path): \(String(cString: strerror(errno))) at offset \(offset)")
             }
@@ -61,6 +71,7 @@ final class JournalFile {
                     guard isWanted(text) else { continue }
                     if var line = parser.parse(text) {
                         line.number = number
+                        line.end = offset
                         body(line)
                     } else if !text.isEmpty {
                         findings.unchecked("\(path), line \(number): not a journal line")
@@ -90,7 +101,7 @@ extension Auditor {
     package static func acceptedPayments(in path: String) -> [TransactionID]? {
         let findings = Findings()
         var ids: [TransactionID] = []
-        JournalFile(path, findings: findings)?.forEachLine { line in
+        JournalFile(path, findings: findings)?.forEachLine(of: "payments") { line in
             if case .decided(Outcome.accepted.rawValue) = line.answer { ids.append(TransactionID(line.id)) }
         }
         return findings.report.unchecked.isEmpty ? ids : nil

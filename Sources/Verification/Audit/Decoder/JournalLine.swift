@@ -14,6 +14,8 @@ struct JournalLine {
 
     /// The number of the line in its file, from 1.
     var number = 0
+    /// The offset in the file at which the line ends.
+    var end = 0
     var id = IDWords()
     var answer = Answer.unknown
     var shard: UInt64 = 0

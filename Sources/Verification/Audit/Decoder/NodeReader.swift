@@ -133,6 +133,7 @@ final class NodeReader: NumberedFiles {
             let current = walk?.number ?? 0
             if let lastRead = walk, lastRead.number > newest { return cutBelow() }
             for (at, number) in numbers.enumerated() where number >= current {
+                if findings.isCancelled() { return }
                 if number != walk?.number {
                     if let before = walk, number != before.number + 1 {
                         note("segments \(before.number + 1) to \(number - 1) are missing in \(directory)")

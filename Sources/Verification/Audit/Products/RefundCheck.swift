@@ -17,7 +17,7 @@ struct RefundCheck {
 
     func run() {
         var unknown = 0
-        for shard in replay.shards {
+        for shard in replay.shards where !findings.isCancelled() {
             guard let model = shard.model else { continue }
             let rows = model.products.refunds.rows.values
             // A memtable has only the hash of a row's payment.

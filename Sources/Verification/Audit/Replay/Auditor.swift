@@ -59,12 +59,14 @@ package enum Auditor {
     ///     unreadable ones.
     ///   - journal: a journal that `suanpan load` has written.
     ///   - notifications: a journal of subscribers. Together they must have received every payment since the first one.
+    ///   - isCancelled: asked often. Once it is true, the audit ends with the verdict `unknown`.
     ///   - progress: called now and then with a description of the step, and the part of it that is done.
     package static func run(
         topology: ClusterTopology, directories: [NodeID: String], journal: String? = nil, notifications: String? = nil,
-        scope: AuditScope = AuditScope(), progress: (String, Double) -> Void = { _, _ in }
+        scope: AuditScope = AuditScope(), isCancelled: @escaping () -> Bool = { false },
+        progress: (String, Double) -> Void = { _, _ in }
     ) -> AuditReport {
-        let findings = Findings()
+        let findings = Findings(isCancelled: isCancelled)
         // Open the journals before the logs are read (see `JournalFile`).
         let journal = JournalFile(journal, findings: findings)
         let notifications = JournalFile(notifications, findings: findings)
@@ -83,6 +85,7 @@ package enum Auditor {
         for pass in 0..<2 {
             for (at, reader) in readers.enumerated() {
                 reader.advance()
+                if isCancelled() { return Findings.cancelled }
                 let done = Double(at + 1) / Double(readers.count)
                 if pass == 0 { progress("node \(reader.node): read \(reader.bytesRead >> 20) MiB", done) }
             }
@@ -106,9 +109,10 @@ package enum Auditor {
     ///   - patience: how many tenths of a second the backup may take to reach these states.
     package static func run(
         backup path: String, states: [ReportedState] = [], patience: Int = 50, journal: String? = nil,
-        notifications: String? = nil, scope: AuditScope = AuditScope(), progress: (String, Double) -> Void = { _, _ in }
+        notifications: String? = nil, scope: AuditScope = AuditScope(), isCancelled: @escaping () -> Bool = { false },
+        progress: (String, Double) -> Void = { _, _ in }
     ) -> AuditReport {
-        let findings = Findings()
+        let findings = Findings(isCancelled: isCancelled)
         let journal = JournalFile(journal, findings: findings)
         let notifications = JournalFile(notifications, findings: findings)
         guard let folder = BackupFolder(path, findings: findings) else { return findings.report }
@@ -144,7 +148,7 @@ package enum Auditor {
         _ findings: Findings, _ progress: (String, Double) -> Void
     ) -> AuditReport {
         var bytes = 0
-        for shard in replay.shards where scope.includes(shard.log.shard) {
+        for shard in replay.shards where scope.includes(shard.log.shard) && !findings.isCancelled() {
             guard let model = shard.model else { continue }
             let check = SortedRunCheck(model, isBackup: replay.isBackup, findings: findings)
             check.run(shard.log.runs, isPartial: scope.day != nil) { size, done in
@@ -162,8 +166,11 @@ package enum Auditor {
                     + "its refunds were compared with them")
         }
         replay.checkProducts(findings)
-        if let journal { JournalCheck(journal: journal, replay: replay, findings: findings).run() }
-        if let notifications { NotificationCheck(journal: notifications, replay: replay, findings: findings).run() }
+        if let journal { JournalCheck(journal: journal, replay: replay, findings: findings).run(progress) }
+        if let notifications {
+            NotificationCheck(journal: notifications, replay: replay, findings: findings).run(progress)
+        }
+        if findings.isCancelled() { return Findings.cancelled }
         sum(replay, scope, findings)
         return findings.report
     }

@@ -17,11 +17,11 @@ final class JournalCheck {
         self.findings = findings
     }
 
-    func run() {
+    func run(_ progress: (String, Double) -> Void) {
         var beforeStart = 0
         // Acknowledged payments whose id was accepted before, as shard and ordinal.
         var duplicated: Set<[UInt64]> = []
-        journal.forEachLine { line in
+        journal.forEachLine(of: "payments", progress: progress) { line in
             switch line.answer {
             case .decided(let code): confirm(line, code, &beforeStart, &duplicated)
             case .refused: findings.report.refused += 1

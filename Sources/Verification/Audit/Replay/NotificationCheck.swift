@@ -14,17 +14,17 @@ struct NotificationCheck {
     let replay: Replay
     let findings: Findings
 
-    func run() {
+    func run(_ progress: (String, Double) -> Void) {
         // For each shard, who was notified of each of its records. The bits are those of `JournalLine.roles`.
         var roles = replay.shards.map { [UInt8](repeating: 0, count: $0.model?.outcomes.ordinals.count ?? 0) }
         let losses = Dictionary(grouping: journal.losses(), by: \.shard)
-        journal.forEachLine { line in
+        journal.forEachLine(of: "notifications", progress: progress) { line in
             let isTakenBack = losses[line.shard]?.contains {
                 $0.subscriber == line.subscriber && $0.number > line.number && $0.lostAfter! < line.ledgerTime
             }
             if isTakenBack != true { check(line, &roles) }
         }
-        for (shard, roles) in zip(replay.shards, roles) { findMissing(shard, roles) }
+        for (shard, roles) in zip(replay.shards, roles) where !findings.isCancelled() { findMissing(shard, roles) }
     }
 
     /// The parties to notify of a record with this outcome.

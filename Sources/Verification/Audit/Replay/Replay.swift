@@ -54,6 +54,7 @@ final class Replay {
         var done: UInt64 = 0
         var announced: UInt64 = 1_000_000
         while let shard = earliest() {
+            if findings.isCancelled() { return }
             let before = shard.model?.records ?? 0
             shard.step()
             done += (shard.model?.records ?? 0) - before

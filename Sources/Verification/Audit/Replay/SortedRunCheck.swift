@@ -38,6 +38,7 @@ final class SortedRunCheck {
             var checksums: [UInt32?] = []
             // A live node may have merged the sorted run meanwhile.
             for file in holders[run.text, default: []].compactMap({ $1.file($0) }) {
+                if findings.isCancelled() { return }
                 check(file, run, &checksums)
                 progress(file.size, Double(done + 1) / Double(runs.count))
             }
