@@ -9,7 +9,7 @@ cd "$(dirname "$0")/.."
 
 slices=(
     base nodes payments examples timed simulation sanitizers chaos integration gateway fuzz conformance oversight
-    monitoring site upgrade library machines release unstable
+    monitoring site upgrade library power-cut machines release unstable
 )
 
 # The tests with real processes, as patterns for their ids. `nodes` has all that no other slice has.
@@ -80,6 +80,12 @@ run_slice() {
             ;;
         upgrade) step 'forth, back, forth, and an upgrade' scripts/upgrade-test.sh ;;
         library) step 'the library in another package' scripts/library-test.sh ;;
+        power-cut)
+            for system in ext4 xfs; do
+                skip_code=77 step "$system: seven cuts lose nothing" Tests/Judges/power-cut.sh $system cuts
+                skip_code=77 step "$system: without syncs, a cut loses data" Tests/Judges/power-cut.sh $system controls
+            done
+            ;;
         machines)
             skip_code=77 step 'Ansible: a test cluster' scripts/machines-test.sh --build staging
             skip_code=77 step 'Ansible: production' scripts/machines-test.sh production
