@@ -383,8 +383,8 @@ final class AuditedCluster {
     /// - Parameter notifications: what subscribers have heard, as lines of a journal.
     func audit(
         journal withJournal: Bool = true, notifications: [String]? = nil, without missing: [Int] = [],
-        scope: AuditScope = AuditScope(), isCancelled: @escaping () -> Bool = { false },
-        progress: @escaping @Sendable (String, Double) -> Void = { _, _ in }
+        scope: AuditScope = AuditScope(), progress: @escaping @Sendable (String, Double) -> Void = { _, _ in },
+        isCancelled: @escaping () -> Bool = { false }
     ) -> AuditReport {
         settle()
         save()
