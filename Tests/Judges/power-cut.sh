@@ -28,6 +28,6 @@ clang -shared -fPIC -Wall -Werror -DWORK="\"$work\"" Tests/Judges/power-cut.c -o
 unshare --mount --net --pid --fork --kill-child --mount-proc \
     bash -c 'ip link set lo up && Tests/Judges/power_cut.py "$@"; exit' - "$work" "$@" &
 lab=$!
-trap 'kill -KILL $lab; wait $lab 2>/dev/null || rm -rf "$work"; exit 130' INT TERM
+trap 'kill -KILL $lab; wait $lab 2>/dev/null || true; rm -rf "$work"; exit 130' INT TERM
 wait $lab
 rm -rf "$work"
