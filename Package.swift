@@ -275,6 +275,12 @@ if let commit = Context.environment["SUANPAN_COMMIT"] {
     }
 }
 
+// The audit reads properties of classes for every record, and Swift's checks of exclusive access at run time took a
+// quarter of its time. It runs on one thread. Its debug builds keep the checks.
+for target in package.targets where target.name == module("Audit") {
+    target.swiftSettings?.append(.unsafeFlags(["-enforce-exclusivity=unchecked"], .when(configuration: .release)))
+}
+
 // libFuzzer brings its own `main`, so no other build can link this program.
 if Context.environment["SUANPAN_BUILD"] == "fuzz" {
     package.targets.append(

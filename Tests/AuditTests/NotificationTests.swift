@@ -53,7 +53,7 @@ struct NotificationTests {
         for limit in [0, all / 4, all / 2, all - 5, all - 1] {
             let (report, questions) = audit(cancelledAfter: limit)
             #expect(report.verdict == .unknown && report.unchecked == ["the audit was cancelled"], "\(report.text)")
-            #expect(questions < limit + 30 && all > 100, "\(questions) of \(all) questions, cancelled after \(limit)")
+            #expect(questions < limit + 20 && all > 60, "\(questions) of \(all) questions, cancelled after \(limit)")
         }
     }
 

@@ -1,3 +1,4 @@
+import Glibc
 import SuanpanClearingModel
 
 /// One line of a journal: a payment of a load that has ended, or a subscriber's notification.
@@ -35,7 +36,7 @@ struct JournalLine {
 /// Reads the lines of a journal. They are flat JSON objects with keys in any order. Values are numbers, strings without
 /// escapes, and `null`. Keys that have no meaning here are ignored.
 struct JournalParser {
-    private let answers: [(name: [UInt8], answer: JournalLine.Answer)]
+    private let answers: [String: JournalLine.Answer]
     /// The last date that was read, as digits and as a day.
     private var dateDigits: UInt64 = 0
     private var dateDay: UInt16 = 0
@@ -44,115 +45,77 @@ struct JournalParser {
         var answers = Outcome.allCases.map { ($0.name, JournalLine.Answer.decided($0.rawValue)) }
         answers += [("unknown", .unknown), ("idConflict", .decided(nil)), ("other", .refused)]
         answers += RefusalCode.allCases.map { ($0.name, .refused) }
-        self.answers = answers.map { (name: Array($0.0.utf8), answer: $0.1) }
+        self.answers = Dictionary(answers) { first, _ in first }
     }
 
     /// `nil` if this is not a line of a journal.
-    mutating func parse(_ line: UnsafeRawBufferPointer) -> JournalLine? {
-        var result = JournalLine()
-        // One bit for each key.
+    mutating func parse(_ bytes: UnsafeRawBufferPointer) -> JournalLine? {
+        var text = TextReader(bytes)
+        var line = JournalLine()
+        // One bit for each key that a line must have.
         var seen: UInt8 = 0
-        var at = 0
-        let end = line.count
-        @inline(__always)
-        func skip() { while at < end, line[at] == 0x20 || line[at] == 0x09 || line[at] == 0x0D { at += 1 } }
-        @inline(__always)
-        func take(_ byte: UInt8) -> Bool {
-            skip()
-            guard at < end, line[at] == byte else { return false }
-            at += 1
-            return true
-        }
-        func string() -> UnsafeRawBufferPointer? {
-            guard take(0x22) else { return nil }
-            let start = at
-            while at < end, line[at] != 0x22 {
-                if line[at] == 0x5C { return nil }
-                at += 1
-            }
-            guard at < end else { return nil }
-            at += 1
-            return line.slice(start, at - 1 - start)
-        }
-        func number(_ value: inout UInt64, _ bit: UInt8) -> Bool {
-            skip()
-            guard let found = Self.digits(line, &at) else { return false }
-            value = found
-            seen |= bit
-            return true
-        }
-        func ignore() -> Bool {
-            skip()
-            guard at < end else { return false }
-            if line[at] == 0x22 { return string() != nil }
-            while at < end, line[at] != 0x2C, line[at] != 0x7D { at += 1 }
-            return true
-        }
-        guard take(0x7B) else { return nil }
+        guard text.take("{") else { return nil }
         repeat {
-            guard let key = string(), take(0x3A) else { return nil }
-            switch key.count {
-            case 2 where key.matches("id"):
-                guard let text = string(), let id = id(text) else { return nil }
-                result.id = id
+            guard text.take("\"") else { return nil }
+            if text.takeKey("id") {
+                guard let id = id(&text) else { return nil }
+                line.id = id
                 seen |= 1
-            case 7 where key.matches("outcome"):
-                guard let text = string(), let known = answers.first(where: { $0.name.elementsEqual(text) }) else {
-                    return nil
-                }
-                result.answer = known.answer
+            } else if text.takeKey("outcome") {
+                guard text.take("\""), let answer = answer(&text) else { return nil }
+                line.answer = answer
                 seen |= 2
-            case 5 where key.matches("shard"): guard number(&result.shard, 4) else { return nil }
-            case 5 where key.matches("index"): guard number(&result.index, 8) else { return nil }
-            case 4 where key.matches("slot"): guard number(&result.slot, 16) else { return nil }
-            case 6 where key.matches("window"): guard number(&result.window, 32) else { return nil }
-            case 10 where key.matches("ledgerTime"): guard number(&result.ledgerTime, 64) else { return nil }
-            case 5 where key.matches("roles"):
-                var roles: UInt64 = 0
-                guard number(&roles, 0) else { return nil }
-                result.roles = UInt8(clamping: roles)
-            case 10 where key.matches("subscriber"): guard number(&result.subscriber, 0) else { return nil }
-            case 9 where key.matches("lostAfter"):
-                var time: UInt64 = 0
-                guard number(&time, 128) else { return nil }
-                result.lostAfter = time
-            default: guard ignore() else { return nil }
+            } else if text.takeKey("shard") {
+                guard let shard = text.number() else { return nil }
+                line.shard = shard
+                seen |= 4
+            } else if text.takeKey("index") {
+                guard let index = text.number() else { return nil }
+                line.index = index
+                seen |= 8
+            } else if text.takeKey("slot") {
+                guard let slot = text.number() else { return nil }
+                line.slot = slot
+                seen |= 16
+            } else if text.takeKey("window") {
+                guard let window = text.number() else { return nil }
+                line.window = window
+                seen |= 32
+            } else if text.takeKey("ledgerTime") {
+                guard let ledgerTime = text.number() else { return nil }
+                line.ledgerTime = ledgerTime
+                seen |= 64
+            } else if text.takeKey("roles") {
+                guard let roles = text.number() else { return nil }
+                line.roles = UInt8(clamping: roles)
+            } else if text.takeKey("lostAfter") {
+                guard let time = text.number() else { return nil }
+                line.lostAfter = time
+                seen |= 128
+            } else if text.takeKey("subscriber") {
+                guard let subscriber = text.number() else { return nil }
+                line.subscriber = subscriber
+            } else {
+                guard text.restOfString() != nil, text.take(":"), text.skipValue() else { return nil }
             }
-        } while take(0x2C)
-        guard take(0x7D) else { return nil }
-        skip()
-        return at == end && (seen == 0x7F || seen == 0x84) ? result : nil
+        } while text.take(",")
+        return text.take("}") && text.isAtEnd() && (seen == 0x7F || seen == 0x84) ? line : nil
     }
 
-    /// Reads digits up to the first other byte. `nil` if there are none, or if the number is too large.
-    @inline(__always)
-    private static func digits(_ line: UnsafeRawBufferPointer, _ at: inout Int) -> UInt64? {
-        let start = at
-        var value: UInt64 = 0
-        while at < line.count, line[at] &- 0x30 < 10 {
-            let (product, a) = value.multipliedReportingOverflow(by: 10)
-            let (sum, b) = product.addingReportingOverflow(UInt64(line[at] &- 0x30))
-            if a || b { return nil }
-            value = sum
-            at += 1
-        }
-        return at > start ? value : nil
+    private func answer(_ text: inout TextReader) -> JournalLine.Answer? {
+        if text.takeExactly("accepted\"") { return .decided(Outcome.accepted.rawValue) }
+        guard let name = text.restOfString() else { return nil }
+        return answers[String(decoding: name, as: UTF8.self)]
     }
 
-    /// Reads `DEBTOR-INSTRUCTING-YYYYMMDD-SEQUENCE`.
-    private mutating func id(_ text: UnsafeRawBufferPointer) -> IDWords? {
-        var at = 0
-        func dash() -> Bool {
-            guard at < text.count, text[at] == 0x2D else { return false }
-            at += 1
-            return true
-        }
-        guard let debtor = Self.digits(text, &at), debtor <= UInt32.max, dash(),
-            let instructing = Self.digits(text, &at), instructing <= UInt32.max, dash()
+    /// Reads `"DEBTOR-INSTRUCTING-YYYYMMDD-SEQUENCE"`.
+    private mutating func id(_ text: inout TextReader) -> IDWords? {
+        guard text.take("\""), let debtor = text.digits(), debtor <= UInt32.max, text.takeExactly("-"),
+            let instructing = text.digits(), instructing <= UInt32.max, text.takeExactly("-")
         else { return nil }
-        let start = at
-        guard let date = Self.digits(text, &at), at - start == 8, dash(), let sequence = Self.digits(text, &at),
-            at == text.count, sequence <= TransactionID.maximumSequence
+        let start = text.offset
+        guard let date = text.digits(), text.offset - start == 8, text.takeExactly("-"), let sequence = text.digits(),
+            sequence <= TransactionID.maximumSequence, text.takeExactly("\"")
         else { return nil }
         if date != dateDigits {
             let year = Int(date / 10_000)
@@ -166,9 +129,89 @@ struct JournalParser {
     }
 }
 
-extension UnsafeRawBufferPointer {
+/// Reads the parts of a line of JSON one after the other. A `take` moves on only if it finds what it is asked for.
+private struct TextReader {
+    private let bytes: UnsafeRawBufferPointer
+    private(set) var offset = 0
+
+    init(_ bytes: UnsafeRawBufferPointer) { self.bytes = bytes }
+
+    /// 0 at the end.
+    private var next: UInt8 { offset < bytes.count ? bytes[offset] : 0 }
+
     @inline(__always)
-    fileprivate func matches(_ text: StaticString) -> Bool {
-        text.utf8CodeUnitCount == count && (0..<count).allSatisfy { text.utf8Start[$0] == self[$0] }
+    private mutating func skipSpace() {
+        while next == 0x20 || next == 0x09 || next == 0x0D { offset += 1 }
+    }
+
+    mutating func isAtEnd() -> Bool {
+        skipSpace()
+        return offset == bytes.count
+    }
+
+    @inline(__always)
+    mutating func takeExactly(_ text: StaticString) -> Bool {
+        let count = text.utf8CodeUnitCount
+        guard bytes.count &- offset >= count, memcmp(bytes.baseAddress! + offset, text.utf8Start, count) == 0 else {
+            return false
+        }
+        offset &+= count
+        return true
+    }
+
+    /// White space may come before the text.
+    @inline(__always)
+    mutating func take(_ text: StaticString) -> Bool {
+        if takeExactly(text) { return true }
+        skipSpace()
+        return takeExactly(text)
+    }
+
+    /// Takes a key after its opening quotation mark, and the colon.
+    @inline(__always)
+    mutating func takeKey(_ name: StaticString) -> Bool {
+        var rest = self
+        guard rest.takeExactly(name), rest.takeExactly("\""), rest.take(":") else { return false }
+        self = rest
+        return true
+    }
+
+    /// The bytes of a string after its opening quotation mark. `nil` if it has an escape, or no end.
+    mutating func restOfString() -> UnsafeRawBufferPointer? {
+        let start = offset
+        while offset < bytes.count, next != UInt8(ascii: "\""), next != UInt8(ascii: "\\") { offset += 1 }
+        return takeExactly("\"") ? bytes.slice(start, offset - 1 - start) : nil
+    }
+
+    mutating func skipValue() -> Bool {
+        if take("\"") { return restOfString() != nil }
+        while offset < bytes.count, next != UInt8(ascii: ","), next != UInt8(ascii: "}") { offset += 1 }
+        return true
+    }
+
+    @inline(__always)
+    mutating func number() -> UInt64? {
+        skipSpace()
+        return digits()
+    }
+
+    /// Reads digits up to the first other byte. `nil` if there are none, or if the number is too large.
+    @inline(__always)
+    mutating func digits() -> UInt64? {
+        let start = offset
+        var end = start
+        var value: UInt64 = 0
+        while end < bytes.count, bytes[end] &- 0x30 < 10 {
+            value = value &* 10 &+ UInt64(bytes[end] &- 0x30)
+            end &+= 1
+        }
+        offset = end
+        // A number of up to 19 digits cannot overflow.
+        return (1...19).contains(end - start) ? value : Self.checkedNumber(bytes.slice(start, end - start))
+    }
+
+    @inline(never)
+    private static func checkedNumber(_ digits: UnsafeRawBufferPointer) -> UInt64? {
+        UInt64(String(decoding: digits, as: UTF8.self))
     }
 }

@@ -54,7 +54,7 @@ package struct ReplayedReport: Hashable, Sendable {
             words.append(row.totals.creditCount)
             append(row.due)
         }
-        hash = words.map(\.littleEndian).withUnsafeBytes { key.hash($0) }
+        hash = words.map { $0.littleEndian }.withUnsafeBytes { key.hash($0) }
     }
 }
 

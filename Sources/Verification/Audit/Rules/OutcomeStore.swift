@@ -51,6 +51,8 @@ final class OutcomeStore {
     /// Outcome codes, starting at `baseOrdinal`. 0 means that the id was decided earlier.
     private let codes = Column<UInt8>()
     private var baseOrdinal: UInt64 = 0
+    /// The header that was read last. A journal has many lines of one entry in a row.
+    private var lastHead: (index: UInt64, ledgerTime: UInt64, window: UInt32)?
 
     init(entries: any EntrySource) { self.entries = entries }
 
@@ -116,7 +118,9 @@ final class OutcomeStore {
 
     /// Ledger time and window of an entry, from its header.
     func head(index: UInt64) -> (ledgerTime: UInt64, window: UInt32)? {
+        if let lastHead, lastHead.index == index { return (lastHead.ledgerTime, lastHead.window) }
         guard let time = read(UInt64(0), index, 8), let window = read(UInt32(0), index, 36) else { return nil }
+        lastHead = (index, time, window)
         return (time, window)
     }
 

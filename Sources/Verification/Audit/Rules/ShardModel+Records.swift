@@ -13,7 +13,7 @@ extension ShardModel {
         var fingerprints: [UInt64] = []
         fingerprints.reserveCapacity(head.records)
         for slot in 0..<head.records {
-            if slot & 15 == 0 { lookAhead(base, to: min(slot + 32, head.records), &fingerprints) }
+            if slot & 63 == 0 { lookAhead(base, to: min(slot + 64, head.records), &fingerprints) }
             let record = RecordBytes(base + slot &* EntryHead.recordSize)
             let id = record.id
             let ordinal = first &+ UInt64(slot)
@@ -63,13 +63,14 @@ extension ShardModel {
     }
 
     /// Computes the fingerprints of the records before `end`, and loads their cells. The cells are far apart in memory,
-    /// so they are loaded before they are needed.
+    /// so a loop of their own loads them: the processor then waits for many at once.
     private func lookAhead(_ base: UnsafeRawPointer, to end: Int, _ fingerprints: inout [UInt64]) {
-        for slot in fingerprints.count..<end {
-            let fingerprint = outcomes.fingerprint(of: RecordBytes(base + slot &* EntryHead.recordSize).id)
-            touched ^= outcomes.ids.touch(fingerprint)
-            fingerprints.append(fingerprint)
+        let slots = fingerprints.count..<end
+        for slot in slots {
+            fingerprints.append(outcomes.fingerprint(of: RecordBytes(base + slot &* EntryHead.recordSize).id))
         }
+        let ids = outcomes.ids
+        touched ^= fingerprints[slots].reduce(0) { $0 ^ ids.touch($1) }
     }
 
     /// The permission that decides whether one account may debit another; `nil` if there is none.

@@ -62,7 +62,7 @@ extension ShardModel {
         let debtor = accountRows.find(record.debtor)
         let instructing = accountRows.find(record.instructing)
         if instructing != debtor, let row = permission(of: instructing, over: debtor)?.row,
-            reservedSums[record.id.parties, default: 0] + Int128(record.amount) > Int128(permissions[row].reservedCap)
+            reservedSums[record.id.parties] + Int128(record.amount) > Int128(permissions[row].reservedCap)
         {
             return .permissionLimitExceeded
         }
@@ -89,7 +89,7 @@ extension ShardModel {
         let money = Int128(reservation.payment.amount) * Int128(sign)
         let debtor = row(reservation.payment.id.debtor)
         accounts.base[debtor].reserved += money
-        reservedSums[IDWords(reservation.payment.id).parties, default: 0] += money
+        reservedSums.add(money, to: IDWords(reservation.payment.id).parties)
         let sponsor = Int(accounts.base[debtor].sponsorRow)
         if sponsor >= 0 { accounts.base[sponsor].sponsored -= money }
         accounts.base[group(of: row(reservation.authoriser))].authorisations.waiting += sign
@@ -101,11 +101,12 @@ extension ShardModel {
     /// Ends the reservation of a record's id. Returns the outcome, and the ordinal of the reservation. Returns `nil` if
     /// the record ends none.
     func end(_ record: RecordBytes, ordinal: UInt64) -> (outcome: Outcome, reserved: UInt64)? {
-        guard let reservation = reservations[record.id] else { return nil }
+        guard let position = reservations.index(forKey: record.id) else { return nil }
+        let reservation = reservations[position].value
         let isLate = ledgerTime > reservation.deadline
         guard var outcome = Self.end(of: reservation, by: record, isLate: isLate) else { return nil }
         if outcome == .accepted { outcome = missingRight(of: reservation.payment) ?? .accepted }
-        reservations[record.id] = nil
+        reservations.remove(at: position)
         count(reservation, -1)
         let payment = reservation.payment
         products.ended(payment, as: outcome, ordinal)

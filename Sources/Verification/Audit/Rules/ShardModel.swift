@@ -155,7 +155,7 @@ final class ShardModel {
     /// Payments that await authorisation, by id.
     var reservations: [IDWords: Reservation] = [:]
     /// The sums of the reservations, by the first eight bytes of their ids: debtor and instructing participant.
-    var reservedSums: [UInt64: Int128] = [:]
+    let reservedSums = Sums()
     var products: ProductBooks
 
     // Credits

@@ -9,15 +9,15 @@ final class Column<Element> {
     init() { base = .allocate(capacity: capacity) }
     deinit { base.deinitialize(count: count).deallocate() }
 
+    /// A getter would copy a whole row for each of its fields that is read.
     subscript(index: Int) -> Element {
-        get {
-            precondition(index >= 0 && index < count, "a row beyond the column")
-            return base[index]
-        }
-        set {
-            precondition(index >= 0 && index < count, "a row beyond the column")
-            base[index] = newValue
-        }
+        unsafeAddress { UnsafePointer(address(of: index)) }
+        unsafeMutableAddress { address(of: index) }
+    }
+
+    private func address(of index: Int) -> UnsafeMutablePointer<Element> {
+        precondition(index >= 0 && index < count, "a row beyond the column")
+        return base + index
     }
 
     func append(_ value: Element) {
@@ -64,6 +64,24 @@ struct RowMap {
         let at = place(key)
         if cells[at].row < 0 { count += 1 }
         cells[at] = (key, row)
+    }
+}
+
+/// Sums by 64-bit keys. A `Dictionary` would spend most of its time on hashing.
+final class Sums {
+    private var rows = RowMap()
+    private let sums = Column<Int128>()
+
+    subscript(key: UInt64) -> Int128 {
+        let row = rows.find(key)
+        return row < 0 ? 0 : sums[row]
+    }
+
+    func add(_ amount: Int128, to key: UInt64) {
+        let row = rows.find(key)
+        guard row < 0 else { return sums[row] += amount }
+        rows.set(key, sums.count)
+        sums.append(amount)
     }
 }
 
