@@ -32,8 +32,7 @@ final class JournalFile {
     /// The lines that take back earlier ones. Their first key is `lostAfter`, so no other line is parsed.
     func losses() -> [JournalLine] {
         var found: [JournalLine] = []
-        read(findings: Findings(), where: { $0.count > 4 && $0[2] == UInt8(ascii: "l") && $0[3] == UInt8(ascii: "o") })
-        {
+        read(findings: Findings(), where: { $0.count > 4 && $0.has("lo", at: 2) }) {
             if $0.lostAfter != nil { found.append($0) }
         }
         return found
@@ -93,6 +92,15 @@ final class JournalFile {
     private static func line(in chunk: UnsafeRawBufferPointer, at start: Int) -> UnsafeRawBufferPointer? {
         let first = chunk.baseAddress! + start
         return memchr(first, 0x0A, chunk.count - start).map { chunk.slice(start, UnsafeRawPointer($0) - first) }
+    }
+}
+
+extension UnsafeRawBufferPointer {
+    /// Whether a text stands at an offset. For a literal, the compiler compares whole words in place of `memcmp`.
+    @inline(__always)
+    func has(_ text: StaticString, at offset: Int) -> Bool {
+        let length = text.utf8CodeUnitCount
+        return count &- offset >= length && memcmp(baseAddress! + offset, text.utf8Start, length) == 0
     }
 }
 

@@ -1,4 +1,3 @@
-import Glibc
 import SuanpanClearingModel
 
 /// One line of a journal: a payment of a load that has ended, or a subscriber's notification.
@@ -151,11 +150,8 @@ private struct TextReader {
 
     @inline(__always)
     mutating func takeExactly(_ text: StaticString) -> Bool {
-        let count = text.utf8CodeUnitCount
-        guard bytes.count &- offset >= count, memcmp(bytes.baseAddress! + offset, text.utf8Start, count) == 0 else {
-            return false
-        }
-        offset &+= count
+        guard bytes.has(text, at: offset) else { return false }
+        offset &+= text.utf8CodeUnitCount
         return true
     }
 
