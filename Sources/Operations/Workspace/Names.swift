@@ -16,6 +16,20 @@ extension [ShardID] {
     package var named: String { ShardList(self).named }
 }
 
+extension [Int] {
+    /// The numbers for people, with three or more in a row as a range: `1-4`, `7`, `8`.
+    package var ranges: [String] {
+        var parts: [String] = []
+        var rest = self[...]
+        while let first = rest.first {
+            let run = zip(rest, first...).prefix { $0 == $1 }.count
+            parts += run < 3 ? rest.prefix(run).map(String.init) : ["\(first)-\(first + run - 1)"]
+            rest = rest.dropFirst(run)
+        }
+        return parts
+    }
+}
+
 /// Shards as people read them: `directory 1-4 7`.
 package struct ShardList {
     /// A longer list of numbers is only counted.
@@ -27,14 +41,7 @@ package struct ShardList {
 
     /// `-` if there are none.
     private var text: String {
-        var parts = shards.first == 0 ? ["directory"] : []
-        var rest = shards.drop { $0 == 0 }
-        while let first = rest.first {
-            let run = zip(rest, first...).prefix { $0 == $1 }.count
-            let last = first + UInt16(run - 1)
-            parts.append(run < 3 ? (first...last).map(String.init).joined(separator: " ") : "\(first)-\(last)")
-            rest = rest.dropFirst(run)
-        }
+        let parts = (shards.first == 0 ? ["directory"] : []) + shards.filter { $0 != 0 }.map { Int($0) }.ranges
         return parts.isEmpty ? "-" : parts.joined(separator: " ")
     }
 

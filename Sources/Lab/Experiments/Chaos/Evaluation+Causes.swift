@@ -26,7 +26,7 @@ extension Evaluation {
             if let event, case let delay = max(0, outage.begin - event.time), event.isEnd || delay >= 1 {
                 parts.append("\(Readable.seconds(delay)) after the fault \(event.isEnd ? "ended" : "began")")
             }
-            if !others.isEmpty { parts.append("during \(others.named)\(event == nil ? "" : " too")") }
+            if !others.isEmpty { parts.append("during \(others.map(\.number).faults)\(event == nil ? "" : " too")") }
             return parts
         }
     }
@@ -130,11 +130,6 @@ extension RunRecord.Fault {
         let during = terms[first...].prefix { $0.firstSeen <= max(caughtUp ?? .infinity, terms[first].firstSeen) }
         return terms.isEmpty || during.contains { $0.replicas.contains(where: nodes.contains) }
     }
-}
-
-extension [RunRecord.Fault] {
-    /// `fault 3`, or `faults 1, 2`.
-    var named: String { "\(count == 1 ? "fault" : "faults") \(map { "\($0.number)" }.joined(separator: ", "))" }
 }
 
 extension Outage {

@@ -1,3 +1,5 @@
+import SuanpanWorkspace
+
 extension Evaluation {
     /// A reason why a run is not valid, or a remark about a valid one.
     struct Finding: Sendable {
@@ -13,10 +15,7 @@ extension Evaluation {
             faults = fault.map { [$0] } ?? []
         }
 
-        var sentence: String {
-            let numbers = faults.map(String.init).joined(separator: ", ")
-            return faults.isEmpty ? text : "\(faults.count == 1 ? "fault" : "faults") \(numbers) \(text)"
-        }
+        var sentence: String { faults.isEmpty ? text : "\(faults.faults) \(text)" }
 
         /// The worst first. Faults with the same problem share one finding.
         static func merged(_ findings: [Finding]) -> [Finding] {
@@ -30,4 +29,9 @@ extension Evaluation {
             }
         }
     }
+}
+
+extension [Int] {
+    /// The numbers of faults for a sentence: `fault 3`, or `faults 1, 4-9`.
+    var faults: String { "\(count == 1 ? "fault" : "faults") \(ranges.joined(separator: ", "))" }
 }

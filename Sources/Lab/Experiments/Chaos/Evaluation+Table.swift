@@ -6,6 +6,8 @@ import SuanpanWorkspace
 extension Evaluation {
     /// One row for each fault. A long name takes several lines, and below it stands what else matters.
     var faultTable: String {
+        // A long run that was cut off has hundreds of faults that never began. Its verdict names them.
+        let rows = rows.filter { !run.isCutOff || $0.fault.failure == nil }
         guard !rows.isEmpty else { return "no faults\n" }
         guard !run.loads.isEmpty else { return evidenceTable }
         let headings = [["", ""] + Row.headings.map(\.0), ["#", "fault"] + Row.headings.map(\.1)]

@@ -177,7 +177,7 @@ extension Evaluation {
             rows.contains { $0.number != row.number && !$0.lateTenths.isDisjoint(with: row.lateTenths) }
         }
         guard !faults.isEmpty else { return nil }
-        let numbers = faults.map { "\($0.number)" }.joined(separator: ", ")
+        let numbers = faults.map(\.number).ranges.joined(separator: ", ")
         return "Faults \(numbers) overlap: late payments of that time count for each of them."
     }
 
