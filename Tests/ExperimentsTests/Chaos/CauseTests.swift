@@ -113,6 +113,34 @@ struct FailoverTimeTests {
         #expect(history.failovers == [nil, nil, 3_250, nil])
     }
 
+    @Test("a fault that takes a moment to have its effect keeps its lost leader from a harmless later one")
+    func lateEffect() throws {
+        var history = try History((.kill, 1, 5, 13), (.partition, 2, 8, 10), (.clock, 3, 8.4, 9))
+        history.at(8.6, leader: nil)
+        history.at(10.4, leader: 2)
+        history.gap(3, 2, 8.008...10.5, workedAt: 8.006)
+        #expect(history.failovers == [nil, 2_500, nil])
+    }
+
+    @Test("a restart costs no leader, and hides none that another fault has cost")
+    func restart() throws {
+        var history = try History((.partition, 3, 5, 8), (.restart, 3, 5.5, 12), (.restart, 1, 5.5, 12))
+        history.at(6.9, leader: 1, handOverIsPlanned: false)
+        history.at(11, leader: 2)
+        history.gap(3, 1, 5...6.9)
+        history.gap(1, 2, 11...11.01)
+        #expect(history.failovers == [1_900, nil, nil])
+    }
+
+    @Test func aRunThatWasCutOffClaimsNothingAboutTheRecovery() throws {
+        var history = try History((.kill, 3, 14.5, 14.9))
+        history.at(14.6, leader: nil)
+        history.run.faults[0].caughtUp = nil
+        #expect(history.words.contains("never") && history.words.contains("did not catch up"))
+        history.run.interrupted = true
+        #expect(!history.words.contains("never") && !history.words.contains("did not catch up"))
+    }
+
     @Test("a leader that only misses some polls is not lost")
     func shortPause() throws {
         var group = try runningCluster().shards[0]
@@ -220,6 +248,8 @@ struct OutageRowTests {
         #expect(history.words.contains(story))
         history.run.unlimited = .defaults
         #expect(!history.words.contains("worst shard"))
+        history.run.failures = ["node 2 had to be killed"]
+        #expect(history.words.contains("led by node 3 (this outage has missed no limit):"))
     }
 }
 

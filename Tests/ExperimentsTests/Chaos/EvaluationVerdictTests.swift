@@ -38,6 +38,9 @@ struct EvaluationVerdictTests {
         }
         let good = queried { $0.accepted = 10 }
         #expect(good.verdict == .valid && good.reasons.count == 1 && good.reasons[0].contains("no audit has checked"))
+        var junit = JUnit()
+        junit.add(good, named: "run")
+        #expect(junit.xml.contains("<system-out>no audit has checked"))
         let lost = queried { ($0.accepted, $0.missing) = (10, 1) }
         #expect(lost.verdict == .failed && lost.reasons[0] == "payments lost: 1")
         #expect(queried { $0.add(nil, of: 10) }.verdict == .unknown)

@@ -37,7 +37,7 @@ extension Evaluation {
         /// The failover is in the row of this event's fault. `nil` = no fault had touched the shard.
         let event: Event?
         /// From the fault until the payers got the first decision of a successor. Infinity = they got none, and
-        /// `nil` = the load has had no payment for this shard.
+        /// `nil` = the load has had no payment for this shard, or was cut off before.
         let milliseconds: Double?
         /// The mean time between two payments of the shard. A successor may be ready so much sooner than it is seen.
         let resolutionMs: Double?
@@ -64,57 +64,62 @@ extension Evaluation {
 
         var stops: [Stop] {
             run.outages.map { outage in
-                let event = event(before: outage)
+                let usualWait = outage.shard == .https ? run.certainOutage : run.outageResolution
+                let event = event(
+                    in: outage.shard, before: outage.begin, orUntil: min(outage.begin + usualWait, outage.end))
                 let others = injected.filter { $0.number != event?.fault.number && $0.overlaps(outage) }
                 return Stop(outage: outage, event: event, others: others)
             }
         }
 
-        /// The latest event before the outage. But a shard may be in one of its usual waits when a fault hits it. So an
-        /// event shortly after the beginning counts too, if it is the nearer one.
-        private func event(before outage: Outage) -> Event? {
-            let events = events[outage.shard] ?? []
-            let usualWait = outage.shard == .https ? run.certainOutage : run.outageResolution
-            let next = events.firstIndex { $0.time > outage.begin } ?? events.count
-            let earlier = events[..<next].last
-            guard let later = events[next...].first, later.time < min(outage.begin + usualWait, outage.end) else {
-                return earlier
+        /// The latest event before a time. But a shard may be in one of its usual waits when a fault hits it. So an
+        /// event shortly after that time counts too, if it is the nearer one.
+        private func event(in shard: ShardID, before time: Double, orUntil limit: Double) -> Event? {
+            let events = events[shard] ?? []
+            // A long run has thousands of outages, and of events.
+            var range = events.indices
+            while case let middle = range.lowerBound + range.count / 2, !range.isEmpty {
+                range = events[middle].time > time ? range.lowerBound..<middle : middle + 1..<range.upperBound
             }
-            return later.time - outage.begin < outage.begin - (earlier?.time ?? -.infinity) ? later : earlier
+            let earlier = events[..<range.lowerBound].last
+            guard let later = events[range.lowerBound...].first, later.time < limit else { return earlier }
+            return later.time - time < time - (earlier?.time ?? -.infinity) ? later : earlier
         }
 
         var failovers: [Failover] {
             (run.leaderships ?? []).compactMap { term in
-                guard let (event, begin) = loss(of: term) else { return nil }
                 let payments = run.acceptedByShard.dropFirst(Int(term.shard.rawValue)).first ?? 0
-                let seconds = max(0, (term.succeededAt ?? .infinity) - begin)
+                // The load sends once a millisecond.
+                let resolution = payments == 0 ? nil : max(0.001, run.load.seconds / Double(payments))
+                let usualWait = max(run.outageResolution, 3 * (resolution ?? .infinity))
+                guard let (event, begin) = loss(of: term, usualWait: usualWait) else { return nil }
+                let end = resolution == nil ? nil : term.succeededAt ?? (run.isCutOff ? nil : .infinity)
                 return Failover(
                     shard: term.shard, event: event,
-                    milliseconds: payments == 0 ? nil : (seconds * 1_000).rounded(places: 1),
-                    // The load sends once a millisecond.
-                    resolutionMs: payments == 0 ? nil : max(1, run.load.seconds * 1_000 / Double(payments)))
+                    milliseconds: end.map { (max(0, $0 - begin) * 1_000).rounded(places: 1) },
+                    resolutionMs: resolution.map { $0 * 1_000 })
             }
         }
 
         /// The event that has cost a shard this leader, and the time from which the failover counts. `nil` = the leader
         /// was not lost.
-        private func loss(of term: Leadership) -> (event: Event?, begin: Double)? {
+        private func loss(of term: Leadership, usualWait: Double) -> (event: Event?, begin: Double)? {
             guard let missedAt = term.missedAt else { return nil }
-            let before = (events[term.shard] ?? []).filter { $0.time < missedAt }
-            let hits = before.filter {
-                !$0.isEnd && $0.fault.nodes.contains(term.leader) && $0.fault.caughtUp ?? .infinity > term.lastSeen
+            let onLeader = (events[term.shard] ?? []).prefix { $0.time < missedAt }.filter {
+                !$0.isEnd && $0.fault.caughtUp ?? .infinity > term.lastSeen && $0.fault.nodes.contains(term.leader)
             }
-            // A node that a restart has stopped cannot report its transfer any more.
-            if hits.last?.fault.kind == .restart { return nil }
+            let hits = onLeader.filter { $0.fault.kind != .restart }
             // A leader that gives way may have served for a while after the fault began.
             let gaveWay = term.handOver?.isPlanned == false ? hits.last { $0.time >= term.firstSeen } : nil
-            if let hit = hits.last(where: \.fault.kind.stopsLeaders) ?? gaveWay {
-                return (hit, hit.time)
-            }
-            if term.handOver?.isPlanned == true { return nil }
+            if let hit = hits.last(where: \.fault.kind.stopsLeaders) ?? gaveWay { return (hit, hit.time) }
+            // A node that a restart has stopped cannot report its transfer any more.
+            if term.handOver?.isPlanned ?? (hits.isEmpty && !onLeader.isEmpty) { return nil }
+            let stoppedAt = term.decidedAt ?? term.lastSeen
+            let event = event(in: term.shard, before: stoppedAt, orUntil: min(stoppedAt + usualWait, missedAt))
             let workedAt = term.workedAt ?? term.lastSeen
-            let event = before.first { !$0.isEnd && $0.time >= workedAt } ?? before.last
-            return (event, max(workedAt, event?.time ?? 0))
+            // A fault takes a moment to have its effect.
+            guard let event, workedAt < event.time + usualWait else { return (event, workedAt) }
+            return (event, event.time)
         }
     }
 }

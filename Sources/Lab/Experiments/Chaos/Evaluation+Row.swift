@@ -11,6 +11,8 @@ extension Evaluation {
         package let late: UInt64
 
         let fault: RunRecord.Fault
+        /// Whether the load ended before the cluster could recover. What has not happened by then is not known.
+        let isCutOff: Bool
         let figures: Outages
         let failovers: [Failover]
         /// The indices of the tenths with these late payments.
@@ -25,7 +27,9 @@ extension Evaluation {
         /// `nil` if the fault was not injected, or did not end.
         private let recoveryAfterHealing: SteadyState.Recovery?
 
-        init(_ fault: RunRecord.Fault, _ stops: [Stop], _ failovers: [Failover], _ steady: SteadyState) {
+        init(_ fault: RunRecord.Fault, _ stops: [Stop], _ failovers: [Failover], _ steady: SteadyState, isCutOff: Bool)
+        {
+            self.isCutOff = isCutOff
             self.failovers = failovers
             slowdown = fault.end.flatMap { end in fault.caughtUp.flatMap { steady.slowdown(from: end, to: $0) } }
             longestStop = stops.max { $0.outage.milliseconds < $1.outage.milliseconds }

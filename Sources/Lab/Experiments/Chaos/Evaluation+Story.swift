@@ -13,7 +13,7 @@ extension Evaluation {
         /// The first line is a heading.
         let lines: [String]
 
-        init(_ stop: Stop, _ run: RunRecord) {
+        init(_ stop: Stop, isTooLong: Bool, _ run: RunRecord) {
             let outage = stop.outage
             let terms = (run.leaderships ?? []).filter { $0.shard == outage.shard }
             let term = terms.last { $0.firstSeen <= outage.begin } ?? terms.first
@@ -33,7 +33,9 @@ extension Evaluation {
             let place = term.map { " on \($0.replicas.sorted().named), led by node \($0.leader)" } ?? ""
             let all = faults + ends + Self.logged(during: outage, on: term?.replicas, run)
             lines =
-                ["shard \(outage.shard)\(place):"]
+                [
+                    "shard \(outage.shard)\(place)\(isTooLong || !outage.isOver ? "" : " (this outage has missed no limit)"):"
+                ]
                 + all.sorted { $0.time < $1.time }.map { "\(Fixed($0.time, 2)) s: \($0.text)" }
         }
 
@@ -71,6 +73,6 @@ extension Evaluation {
         let ofShards = stops.filter { $0.outage.shard != .https }
         let worst =
             ofShards.first { $0.outage == worstOutage } ?? ofShards.max { $0.outage.seconds < $1.outage.seconds }
-        return worst.map { Story($0, run) }
+        return worst.map { Story($0, isTooLong: $0.outage == worstOutage, run) }
     }
 }

@@ -62,8 +62,9 @@ extension Evaluation.Row {
         guard fault.failure == nil else { return Self.headings.map { _ in "-" } }
         let times = [longestFailover, figures.longest].map { $0.map(Readable.milliseconds) ?? "-" }
         let ofLoad = isMeasured ? [Readable.seconds(recoveryTime ?? .infinity), late.grouped] : ["-", "-"]
-        return [failovers.isEmpty ? "-" : "\(failovers.count)"] + times + [catchUpTime.map(Readable.seconds) ?? "-"]
-            + ofLoad
+        let lost = failovers.isEmpty ? "-" : "\(failovers.count)"
+        let cells = [lost] + times + [catchUpTime.map(Readable.seconds) ?? "-"] + ofLoad
+        return cells.map { isCutOff && $0 == Readable.seconds(.infinity) ? "?" : $0 }
     }
 
     /// What else a person must know about the fault.
@@ -74,6 +75,9 @@ extension Evaluation.Row {
         if httpsOutage != nil { notes.append("stopped HTTPS") }
         if let stop = longestStop, !stop.circumstances.isEmpty {
             notes.append("outage: " + ([stop.outage.shard.outageName] + stop.circumstances).joined(separator: ", "))
+        }
+        if isCutOff, fault.caughtUp == nil || recoveryTimeAfterHealing == nil {
+            return notes + ["the run was cut off before it could see the recovery"]
         }
         let silent = silentShards
         if !silent.isEmpty { notes.append("nothing served afterwards in \(silent.named)") }

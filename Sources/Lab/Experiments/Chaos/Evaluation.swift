@@ -27,7 +27,9 @@ package struct Evaluation: Sendable {
         (stops, failovers) = (causes.stops, causes.failovers)
         let stopsOfRows = Dictionary(grouping: stops, by: \.event?.fault.number)
         let failoversOfRows = Dictionary(grouping: failovers, by: \.event?.fault.number)
-        let rows = run.faults.map { Row($0, stopsOfRows[$0.number] ?? [], failoversOfRows[$0.number] ?? [], steady) }
+        let rows = run.faults.map {
+            Row($0, stopsOfRows[$0.number] ?? [], failoversOfRows[$0.number] ?? [], steady, isCutOff: run.isCutOff)
+        }
         self.run = run
         self.rows = rows
         safetyFindings = Safety.findings(run, rows)

@@ -29,7 +29,9 @@ package struct JUnit: Sendable {
             }
             verdicts.append(("program", program.findings))
         }
-        let excuses = evaluation.serviceFindings.filter { $0.verdict == .valid && $0.faults.isEmpty }
+        let excuses = (evaluation.safetyFindings + evaluation.serviceFindings).filter {
+            $0.verdict == .valid && $0.faults.isEmpty
+        }
         let remarks = (excuses + (evaluation.ofProgram?.remarks ?? [])).map(\.sentence)
         add(faults + verdicts.map { ($0, $1.filter { $0.verdict != .valid }) }, named: name, remarks: remarks)
     }

@@ -20,6 +20,8 @@ package struct Leadership: Codable, Hashable, Sendable {
     package var handOver: NodeStatus.HandOver?
     /// For a term that has ended: see `DecisionGap.workedAt`. `nil` = the load does not know it.
     package var workedAt: Double?
+    /// The same for the arrival of the leader's last decision.
+    package var decidedAt: Double?
     /// When the payers got the first decision of a successor; `nil` = never.
     package var succeededAt: Double?
 
@@ -73,7 +75,7 @@ package struct Leaderships: Sendable {
                 later = later.drop { $0.end <= term.lastSeen }
                 guard term.missedAt != nil else { return term }
                 let gap = Self.gap(after: term, before: terms.dropFirst(position + 1).first, among: later)
-                (term.workedAt, term.succeededAt) = (gap?.workedAt, gap?.end)
+                (term.workedAt, term.decidedAt, term.succeededAt) = (gap?.workedAt, gap?.begin, gap?.end)
                 return term
             }
         }
