@@ -114,8 +114,10 @@ extension RealProcesses {
     @Test func aCommandExcusesOnlyTheNodesThatItNames() throws {
         let commands = try Commands(
             """
-            - {at: 1s, command: {node: 1, run: 'pkill -KILL -f "$SUANPAN_DIR/node-3/"', undo: "true"}, for: 2s}
-            - {after: 1, restart: 3}
+            - at: 1s
+              for: 100ms
+              command: {node: 1, run: "true", undo: 'pkill -KILL -f "$SUANPAN_DIR/node-3/"'}
+            - {after: 1, wait: 1s, restart: 3}
             """)
         defer { commands.place.end() }
         let outcome = try commands.start("--allow-commands").wait(seconds: 180)

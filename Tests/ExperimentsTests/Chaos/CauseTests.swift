@@ -132,6 +132,19 @@ struct FailoverTimeTests {
         #expect(history.failovers == [1_900, nil, nil])
     }
 
+    @Test("a node that leads again after its kill, and gives way, has a failover time of its own")
+    func secondLoss() throws {
+        var history = try History((.kill, 3, 5, 7))
+        history.run.faults[0].caughtUp = 9
+        history.at(5.04, leader: 1)
+        history.at(7.5, leader: 3, handOverIsPlanned: true)
+        history.at(8.5, leader: 2, handOverIsPlanned: false)
+        history.gap(3, 1, 5...5.06)
+        history.gap(1, 3, 7.5...7.51)
+        history.gap(3, 2, 8.5...8.52)
+        #expect(history.words.contains("2 lost leaders: median 40 ms, longest 60 ms"))
+    }
+
     @Test func aRunThatWasCutOffClaimsNothingAboutTheRecovery() throws {
         var history = try History((.kill, 3, 14.5, 14.9))
         history.at(14.6, leader: nil)

@@ -109,14 +109,20 @@ extension Evaluation {
                 !$0.isEnd && $0.fault.caughtUp ?? .infinity > term.lastSeen && $0.fault.nodes.contains(term.leader)
             }
             let hits = onLeader.filter { $0.fault.kind != .restart }
-            // A leader that gives way may have served for a while after the fault began.
-            let gaveWay = term.handOver?.isPlanned == false ? hits.last { $0.time >= term.firstSeen } : nil
-            if let hit = hits.last(where: \.fault.kind.stopsLeaders) ?? gaveWay { return (hit, hit.time) }
+            let workedAt = term.workedAt ?? term.lastSeen
+            if let hit = hits.last(where: { $0.fault.kind.stopsLeaders && $0.fault.end ?? .infinity > term.firstSeen })
+            {
+                return (hit, hit.time)
+            }
+            // A leader that gives way may have served for a while. If it was elected after the fault began, the
+            // time counts from its last work.
+            if term.handOver?.isPlanned == false, let hit = hits.last {
+                return (hit, hit.time >= term.firstSeen ? hit.time : workedAt)
+            }
             // A node that a restart has stopped cannot report its transfer any more.
             if term.handOver?.isPlanned ?? (hits.isEmpty && !onLeader.isEmpty) { return nil }
             let stoppedAt = term.decidedAt ?? term.lastSeen
             let event = event(in: term.shard, before: stoppedAt, orUntil: min(stoppedAt + usualWait, missedAt))
-            let workedAt = term.workedAt ?? term.lastSeen
             // A fault takes a moment to have its effect.
             guard let event, workedAt < event.time + usualWait else { return (event, workedAt) }
             return (event, event.time)

@@ -102,9 +102,6 @@ struct InjectedFault {
         return down.filter { unexplained[$0] == 2 }
     }
 
-    /// Whether a node that no step names was down in the last sample, and the next one has to confirm it.
-    var hasSuspect: Bool { unexplained.values.contains(1) }
-
     /// Call this when the undoing has ended. If it has failed, the fault never ends.
     mutating func noteUndoing(_ clock: RunClock) {
         guard let state = command?.state else { return }

@@ -27,15 +27,25 @@ extension Run {
         return try await UserCommand(command, variables: variables)
     }
 
-    /// Notes what the step does to the nodes, and ends the fault when its undoing has ended.
+    /// Notes what the commands do to the nodes. A node that they hit last may show that only after they have ended.
+    func watchVictims(_ sample: ClusterSampler.Sample) {
+        for position in faults.indices where faults[position].command != nil {
+            let fault = faults[position].record
+            guard sample.time > fault.begin, !faults[position].isOver || sample.time < (fault.end ?? 0) + 1 else {
+                continue
+            }
+            // A node that another step names is that step's business.
+            let named = (faults.filter { !$0.isOver }.map(\.record) + changes.map(\.record)).flatMap(\.nodes)
+            for node in faults[position].followCommand(sample.status, named: named + fault.nodes) {
+                record.failures.append("node \(node) went down during fault \(fault.number), which does not name it")
+            }
+        }
+    }
+
+    /// Ends the fault when its undoing has ended.
     func watchCommand(_ position: Int, _ sample: ClusterSampler.Sample) async throws {
         guard let command = faults[position].command, sample.time > faults[position].record.begin else { return }
         let number = faults[position].record.number
-        // A node that another step names is that step's business.
-        let named = (faults.filter { !$0.isOver }.map(\.record) + changes.map(\.record)).flatMap(\.nodes)
-        for node in faults[position].followCommand(sample.status, named: named) {
-            record.failures.append("node \(node) went down during fault \(number), which does not name it")
-        }
         guard faults[position].record.end == nil else { return try await restartLateVictims(position) }
         guard command.state.ended != nil else { return }
         timeline.end(number)

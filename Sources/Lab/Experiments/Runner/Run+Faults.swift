@@ -120,7 +120,7 @@ extension Run {
         let isLate = wait.isOver(fault.nodes, in: sample.status, at: sample.time)
         // The wait for a restart to end is another one than the wait for its nodes afterwards.
         if fault.end != nil { faults[position].wait = wait }
-        guard isBack && !faults[position].hasSuspect || isLate else { return }
+        guard isBack || isLate else { return }
         faults[position].collectAfter(sample.status, try await supervisor.children())
         faults[position].isOver = true
         guard isBack else {

@@ -217,6 +217,7 @@ final class Run {
             return
         }
         seenSample = sample.time
+        watchVictims(sample)
         for position in faults.indices where !faults[position].isOver { try await watch(position, sample) }
         // Nodes that the run has given up may still catch up, for example when another fault ends.
         for (position, fault) in faults.enumerated() where fault.isOver && fault.record.caughtUp == nil {
