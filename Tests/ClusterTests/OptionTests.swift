@@ -68,10 +68,11 @@ struct OptionTests {
                 outcome.code == (arguments[0] == "--compare" ? 78 : 64) && outcome.error.contains(says), "\(outcome)")
         }
         for (arguments, says) in [
-            (["--rate", "most"], "max, or steps"), (["--in-flight", "1"], "goes with --rate max"),
+            (["--rate", "most"], "or steps"), (["--in-flight", "1"], "goes with --rate max"),
+            (["--rate", "1,500"], "as in 1500, or steps"), (["--rate", "70%"], "does not measure the capacity"),
             (["--rate", "max", "--per-shard", "0"], "give 1 to 1000000"),
             (["--rate", "max", "--per-connection", "0"], "give 1 to 1000000"),
-            (["--warm-up", "30s"], "shorter than the load"), (["--batch", "8193"], "1 to 8192"),
+            (["--rate", "0:5s,100"], "begins with a pause"), (["--batch", "8193"], "1 to 8192"),
             (["--credits", "far"], "see 'suanpan load --help-hidden'"),
         ] {
             let outcome = try run(["load"] + arguments)

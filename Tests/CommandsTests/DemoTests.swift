@@ -10,7 +10,7 @@ struct DemoTests {
     @Test(arguments: [(120_000.0, 80_000), (114_300, 80_000), (114_000, 79_000), (11_829, 8_200), (0, 1)])
     func aSlowerMachineGetsALowerPeak(reached: Double, peak: Int) {
         let plan = DemoPlan.usual.fitted(toTrial: reached)
-        #expect(plan.midnight.load.rate == peak)
+        #expect(plan.midnight.load.rate?.highest == Double(peak))
         let line = DemoFindings.machine(reached: reached, peak: plan.peak, wanted: 80_000)[0]
         #expect(line.contains("the peak is \(peak.grouped), not 80,000") == (reached < 80_000))
     }
@@ -20,7 +20,7 @@ struct DemoTests {
         let plan = DemoPlan(peak: 80_000, seconds: 16, cores: cores)
         #expect(plan.fitted(toTrial: 82_000).peak == 41_000)
         // A machine that serves nearly all of the trial keeps the peak.
-        #expect(plan.fitted(toTrial: Double(try #require(plan.trial.load.rate)) * 0.96).peak == 80_000)
+        #expect(plan.fitted(toTrial: try #require(plan.trial.load.rate).highest * 0.96).peak == 80_000)
     }
 
     @Test(arguments: [(79_999.0, false), (80_000, true), (114_000, true), (114_300, false)])

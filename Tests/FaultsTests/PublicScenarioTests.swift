@@ -20,7 +20,7 @@ struct PublicScenarioTests {
         for (file, text) in files {
             let scenario = try ScenarioFile.read(text, file: file)
             #expect("\(scenario.name).yaml" == file)
-            #expect(!scenario.about.isEmpty && (!scenario.steps.isEmpty || scenario.load.percent ?? 0 > 100), "\(file)")
+            #expect(!scenario.about.isEmpty && (!scenario.steps.isEmpty || scenario.highestPercent > 100), "\(file)")
             #expect(try ScenarioFile.read(scenario.yaml, file: file) == scenario)
         }
     }
@@ -31,9 +31,13 @@ struct PublicScenarioTests {
             let scenario = try ScenarioFile.read(text, file: file)
             let cluster = try #require(scenario.cluster, "\(file)")
             #expect((3...6).contains(cluster.nodes), "\(file)")
-            #expect(scenario.load.rate ?? .max <= 10_000, "\(file)")
-            #expect(!file.contains("at-peak") || scenario.load.percent ?? 0 >= 70, "\(file)")
+            #expect(scenario.load.rate?.highest ?? .infinity <= 10_000, "\(file)")
+            #expect(!file.contains("at-peak") || scenario.highestPercent >= 70, "\(file)")
             #expect(scenario.plannedEnd <= 35, "\(file)")
         }
     }
+}
+
+extension Scenario {
+    fileprivate var highestPercent: Double { load.rate?.steps.filter(\.isPercentage).map(\.rate).max() ?? 0 }
 }

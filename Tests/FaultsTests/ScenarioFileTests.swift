@@ -108,7 +108,7 @@ struct ScenarioFileTests {
             version: 1
             name: case
             load:
-              {rate: max, from: 100, warm-up: 2s, for: 20s, payments: 5000, credits: across, authorise: always,
+              {rate: max, largest-debtor: 60.5%, warm-up: 2s, for: 20s, payments: 5000, credits: across, authorise: always,
                batch: 64, connections: 32, in-flight: 2048, per-connection: 1, per-shard: 4, seed: 9}
             banks: instant
             subscribers: {unread: 10}
@@ -118,7 +118,7 @@ struct ScenarioFileTests {
               - {at: 5s, kill: central-bank, for: 3s}
             """)
         var load = Scenario.mainPath.load
-        (load.rate, load.from, load.warmUp, load.seconds, load.payments) = (nil, 100, 2, 20, 5_000)
+        (load.rate, load.largestDebtor, load.warmUp, load.seconds, load.payments) = (nil, 0.605, 2, 20, 5_000)
         (load.credits, load.authorise, load.batch, load.connections) = ("across", "always", 64, 32)
         (load.inFlight, load.perConnection, load.perShard, load.seed) = (2_048, 1, 4, 9)
         #expect(scenario.load == load)
@@ -314,7 +314,7 @@ struct ScenarioFileTests {
         #expect(scenario.steps.map(\.begins) == [.at(5), .at(8), .at(11), .after(3), .after(3), .after(5)])
         #expect(scenario.steps.map(\.number) == Array(1...6) && scenario.steps.map(\.wait) == [0, 0, 0, 1, 3, 0])
         #expect(scenario.steps[2].fault == .kill(.follower(ShardID(2))) && scenario.steps[3].fault == .pause(.random))
-        #expect(scenario.load.percent == 60 && !scenario.load.isOverload)
+        #expect(scenario.load.rate?.description == "60%" && !scenario.load.isOverload)
         #expect(scenario.leastAvailability == 99.95 && scenario.longestP99 == 0.8)
         #expect(try read(scenario.yaml) == scenario)
         let overload = try read("version: 1\nname: a\nload: {overload: true, for: 1s}\n")
@@ -328,7 +328,7 @@ struct ScenarioFileTests {
     }
 
     private static let wrongTops = [
-        ("name: a\nload: {rate: ▸0%}\nfaults: []", "rate is '0%'", "1%"),
+        ("name: a\nload: {rate: ▸1001%}\nfaults: []", "rate is '1001%'", "1%"),
         ("name: a\nexpect: {availability: ▸0.99}\nfaults: []", "availability is '0.99'", "99.9%"),
         ("name: a\nfaults: [{at: 5s, kill: 1, for: 1s, times: ▸3}]", "go together", "every: 3s"),
         ("name: a\nfaults: [{at: 5s, kill: 1, every: ▸1s, times: 3}]", "has not ended", "shorter"),

@@ -209,14 +209,36 @@ struct GeneratorTests {
         #expect(invalid.contains(declines))
     }
 
-    @Test("plans are read from text")
-    func plans() throws {
-        let steps = try #require(LoadPlan("20000:30s,80000:2m", seconds: 10)).steps
-        #expect(steps == [.init(rate: 20_000, seconds: 30), .init(rate: 80_000, seconds: 120)])
-        #expect(LoadPlan("5000", seconds: 10)?.steps == [.init(rate: 5_000, seconds: 10)])
-        for bad in ["", "x", "0", "10:", "10:5x", "10:0s", "10,,20", "-5", "10:5s:3"] {
-            #expect(LoadPlan(bad, seconds: 10) == nil, "\(bad)")
+    @Test(arguments: [LoadMix.transfers, .clearing], [0.1, 0.6, 0.83])
+    func theLargestDebtorPaysItsShareOfAllPayments(mix: LoadMix, share: Double) throws {
+        var population = Self.population
+        try population.setLargestDebtor(share, mix: mix, credits: .mixed, authorisations: .mixed)
+        var generator = try #require(
+            PaymentGenerator(
+                population: population, identities: Self.everybody, mix: mix, seed: 1, day: BusinessDay(20_000),
+                sequence: 5))
+        var paid: [ParticipantID: Double] = [:]
+        for _ in 0..<100_000 {
+            guard case .payment(let identity) = generator.next() else { continue }
+            paid[generator.instruction.id.debtor, default: 0] += 1
+            if generator.instruction.authoriser != nil { generator.accepted(generator.instruction, identity: identity) }
         }
+        let largest = try #require(paid.max { $0.value < $1.value })
+        #expect(largest.key == Self.population.banks[0].participant)
+        #expect(abs(largest.value / paid.values.reduce(0, +) - share) < 0.005)
+        #expect(population.participants == Self.population.participants, "no cap changes")
+    }
+
+    @Test(arguments: [(0.85, LoadCredits.mixed, "9% to 83%"), (0.05, .mixed, "9% to 83%"), (0.6, .across, "alone")])
+    func aShareThatTheMixCannotReachIsRefused(share: Double, credits: LoadCredits, says: String) {
+        var population = Self.population
+        let error = #expect(throws: (any Error).self) {
+            try population.setLargestDebtor(share, mix: .clearing, credits: credits, authorisations: .mixed)
+        }
+        #expect("\(error as Any)".contains(says))
+    }
+
+    @Test func durationsAreReadFromText() {
         #expect(LoadPlan.seconds("500ms") == 0.5 && LoadPlan.seconds("1h") == 3_600 && LoadPlan.seconds("7") == 7)
         #expect(["0", "0ms", "0.0s", "0h", "-0s", "-1ms"].map(LoadPlan.seconds) == [0, 0, 0, 0, nil, nil])
         #expect(LoadPlan.seconds("10000000s") == 1e7 && LoadPlan.seconds("10000000h") == nil)

@@ -40,10 +40,10 @@ struct LoadRunnerTests {
         let live = Mutex<[String]>([])
         configuration.live = { line in live.withLock { $0.append(line) } }
         configuration.journalPath = "/tmp/suanpan-load-\(getpid())-\(batch).journal"
-        let intervals = Mutex<[LoadInterval]>([])
-        configuration.interval = { interval in intervals.withLock { $0.append(interval) } }
+        configuration.seriesPath = "/tmp/suanpan-load-\(getpid())-\(batch).csv"
         configuration.processes = [getpid()]
         defer {
+            unlink(configuration.seriesPath!)
             unlink(configuration.journalPath!)
         }
         let result = try await LoadRunner.run(configuration)
@@ -55,9 +55,22 @@ struct LoadRunnerTests {
         #expect(journal.count == 2_400)
         #expect(Set(journal).count == 2_400)
         #expect(journal.allSatisfy { $0.hasPrefix("{\"id\":\"") && $0.contains("\"outcome\":\"accepted\"") })
-        let series = intervals.withLock { $0.csv }.split(separator: "\n")
+        let series = Self.lines(configuration.seriesPath!)
         #expect(series.count >= 2 && series[0].hasPrefix("second,offered,"))
         #expect(!live.withLock { $0 }.isEmpty)
+    }
+
+    @Test func eachStepCountsThePaymentsThatWereDueInIt() async throws {
+        let cluster = try LoopbackCluster()
+        defer { try? cluster.stop() }
+        let rates = (0..<1_440).map { [2_000.0, 0, 4_000][$0 % 3] }
+        var plan = LoadPlan(steps: rates.map { .init(rate: $0, seconds: 0.001) })
+        plan.steps[1_439].seconds = 0.25
+        let result = try await LoadRunner.run(Self.configuration(cluster, plan))
+        let steps = try #require(result.steps)
+        #expect(steps.map(\.availability.served) == rates.dropLast().map { UInt64($0 / 1_000) } + [1_000])
+        #expect(steps.allSatisfy { ($0.p50Ms > 0) == ($0.rate > 0) && $0.p50Ms <= $0.p99Ms })
+        #expect(steps[1_000].begin == 1 && steps.rows.count == 5 && result.text.contains("worst 5 of 1,440 steps"))
     }
 
     @Test("without a rate the window stays full", arguments: [1, 200])

@@ -4,7 +4,7 @@ import SuanpanWorkload
 import Testing
 
 struct OutageTests {
-    private enum Event { case offered, served, failed, withdrawn }
+    private enum Event { case offered, served, failed, withdrawn, pause }
 
     /// The outages of shard 1, in milliseconds, as `begin-end`. One that lasts ends with `…`.
     private func outages(_ events: [(UInt64, Event)], at end: UInt64, loadEnds: UInt64 = 60_000) -> [String] {
@@ -16,11 +16,18 @@ struct OutageTests {
             case .offered: meter.offered(to: 1, at: now)
             case .served, .failed: meter.ended(in: 1, isServed: event == .served, at: now)
             case .withdrawn: meter.withdraw(from: 1, at: now)
+            case .pause: meter.pause()
             }
         }
         return meter.take(at: end * 1_000_000).map {
             "\(Int(($0.begin * 1_000).rounded()))-\(Int(($0.end * 1_000).rounded()))\($0.isOver ? "" : "…")"
         }
+    }
+
+    @Test func aPauseIsAnOutageOnlyWhileAPaymentWaits() {
+        let after: [(UInt64, Event)] = [(60, .pause), (900, .offered), (902, .served)]
+        #expect(outages([(10, .offered), (50, .failed)] + after, at: 1_000) == ["10-50"])
+        #expect(outages([(10, .offered)] + after + [(903, .served)], at: 1_000) == ["10-902"])
     }
 
     @Test func paymentsThatWait() {

@@ -4,6 +4,6 @@
 version: 1
 name: overload
 cluster: {nodes: 3, shards: 6}
-load: {rate: 200%, connections: 16, authorise: always, warm-up: 3s, until: 30s, for: 37s}
+load: {rate: "200%:30s,50%:7s", connections: 16, authorise: always, warm-up: 3s}
 banks: instant
 expect: {collapse: never}

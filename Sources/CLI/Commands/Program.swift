@@ -84,6 +84,7 @@ package enum Program {
             return ExitStatus.ok
         }
         let failure = isRepeated ? failure(for: error).inRetry : failure(for: error)
+        EvaluationOutput.write(failure, forCommand: Array(CommandLine.arguments.dropFirst()))
         Terminal.report(failure, asJSON: CommandLine.arguments.prefix { $0 != "--" }.contains("--json"))
         return failure.exitCode
     }

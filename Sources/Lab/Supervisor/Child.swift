@@ -143,6 +143,8 @@ package struct Supervision: Codable, Sendable {
     package internal(set) var children: [ChildStatus] = []
     /// The oldest first.
     package internal(set) var faults: [ActiveFault] = []
+    /// The newest `Intervention.kept` ones, the oldest first. `nil` = there was none.
+    package internal(set) var interventions: [Intervention]?
     /// The node that a rolling restart stops and starts now.
     var restarting: NodeID?
     /// The CPU limit of each node in cores; `nil` = none.

@@ -53,19 +53,28 @@ extension Supervisor {
         case .start(let child): return try await start(child)
         case .stop(let name): try await change { await $0.kill([name]) }
         case .restart(let nodes, let program):
+            remember("restart of \(nodes.named)", of: nodes, by: caller)
             return try await restart(nodes, program: program, overridesFaults: true, progress: progress)
         case .unpause(let nodes): return try await change { $0.unpause(nodes, progress: progress) }
-        case .wipe(let node): try await wipe(node, progress: progress)
+        case .wipe(let node):
+            remember("wipe of node \(node)", of: [node], by: caller)
+            try await wipe(node, progress: progress)
         case .retire(let node): try await retire(node)
         case .reloadCertificates(let node): signal([Child.node(node).name], SIGHUP)
         case .inject(let fault, let duration, let endsWithCaller, let acceptsLoss):
-            return try await inject(
+            let new = try await inject(
                 fault, for: duration, keeper: endsWithCaller ? caller : nil, acceptsLoss: acceptsLoss)
+            remember(new.text, of: new.nodes, by: caller, at: new.since)
+            return new
         case .heal(let numbers):
             if let wrong = numbers.first(where: { !now.faults.map(\.number).contains($0) }) {
                 throw Failure.usage("there is no fault \(wrong): 'suanpan fault list' lists them")
             }
-            return try await change { try await $0.heal { numbers.isEmpty || numbers.contains($0.number) } }
+            let ended = try await change { try await $0.heal { numbers.isEmpty || numbers.contains($0.number) } }
+            for fault in ended where fault.keeper ?? caller != caller {
+                remember("early end of the \(fault.text)", of: fault.nodes, by: caller)
+            }
+            return ended
         case .end(let number): return try await change { try await $0.heal { $0.number == number } }
         case .awaitStoppedBanks(let known): try await waitUntil(for: .seconds(3_600)) { now.stoppedBanks != known }
         }

@@ -32,9 +32,14 @@ final class LineFile: Sendable {
     /// behind, so no line is ever lost.
     func append(_ buffer: inout WireWriter) {
         guard buffer.count > 0 else { return }
-        while queued.load(ordering: .relaxed) > Self.maximumQueuedBytes { usleep(1_000) }
-        let bytes = buffer.take()
+        append(buffer.take())
         buffer.reserve(Self.chunkBytes + Self.chunkBytes / 2)
+    }
+
+    func append(_ lines: String) { append(Array(lines.utf8)) }
+
+    private func append(_ bytes: [UInt8]) {
+        while queued.load(ordering: .relaxed) > Self.maximumQueuedBytes { usleep(1_000) }
         queued.add(bytes.count, ordering: .relaxed)
         writer.submit { [self] _ in
             write(bytes)

@@ -30,9 +30,6 @@ package struct LoadConfiguration: Sendable {
     package var requestsPerShard: Int?
     /// How long the load waits for the outcome of a payment. After that the outcome is unknown.
     package var timeoutSeconds = 10.0
-    /// Whether the rate is meant to be too high. It may then be too high for the generator too. So payments that it
-    /// could make only 200 ms late count as `notSent`, instead of delaying all later ones.
-    package var isOverload = false
     /// The most payments without an outcome in a step without a rate. Payments that wait for their bank count too, but
     /// not those in requests that are not full yet.
     /// With `nil`, the number follows from `requestsPerShard`; without that limit it is 32,768.
@@ -52,6 +49,8 @@ package struct LoadConfiguration: Sendable {
     /// The processes of the cluster, to measure the CPU time of a payment.
     package var processes: [Int32] = []
     package var journalPath: String?
+    /// The file that gets a line of CSV at the end of every interval.
+    package var seriesPath: String?
     /// If set, the journal stays in memory during the load (56 bytes for each payment), and does not disturb the
     /// measurement. Memory for this number of payments is reserved before the load begins.
     package var journalKept: Int?

@@ -39,7 +39,7 @@ extension LoadEngine {
                 tally.statistics.service.outages.withdraw(from: Int(shard.rawValue), at: elapsed)
             }
         }
-        tally.statistics.service.follow(excuses, at: elapsed)
+        tally.statistics.service.follow(excuses, isOverloaded: schedule.excusesCluster(at: elapsed), at: elapsed)
     }
 
     func driver(_ driver: ClientDriver, ended output: ClientOutput) {

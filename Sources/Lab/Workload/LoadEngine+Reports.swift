@@ -1,6 +1,7 @@
 import NIOCore
 import SuanpanClearingModel
 import SuanpanClient
+import SuanpanCommandSupport
 
 /// What a running load reports, and its end.
 extension LoadEngine {
@@ -12,7 +13,11 @@ extension LoadEngine {
     }
 
     func report(_ now: MonotonicTime) {
-        nextReport = nextReport + intervalSpan
+        // One interval covers a whole standstill, which may have lasted for hours.
+        let overdue = (max(now, nextReport) - nextReport).nanoseconds
+        let missed = Duration.nanoseconds(overdue) > Standstills.tolerance ? overdue / intervalSpan.nanoseconds : 0
+        tally.statistics.number += Int(missed)
+        nextReport = nextReport + MonotonicTime.Span(nanoseconds: (missed + 1) * intervalSpan.nanoseconds)
         // New ids use the new business day as soon as it begins. Shards open it the evening before.
         generator.day = configuration.day(at: Clocks.wall())
         var interval = tally.statistics.interval(
@@ -29,6 +34,7 @@ extension LoadEngine {
         let gaps = tally.statistics.service.takeGaps()
         if isWarm { configuration.shardFigures(tally.statistics.acceptedByShard, outages, gaps) }
         configuration.interval(interval)
+        series?.append(interval.csv)
         // After a wait, the last interval has the replies that the user has waited for. It may be very short. Its rates
         // would then be much higher than its counts.
         if isWaitReported { interval.seconds = max(interval.seconds, configuration.intervalSeconds) }
@@ -44,6 +50,8 @@ extension LoadEngine {
     func finish(_ now: MonotonicTime) {
         report(now)
         var result = tally.statistics.result(open: tally.outstanding)
+        result.steps = tally.statistics.steps(warmUp: configuration.warmUpSeconds)
+        if case let times = Standstills.seconds(after: measuredSince), !times.isEmpty { result.standstills = times }
         result.payers = payers?.figures
         result.key = planter?.key
         result.errors = driver.errors

@@ -39,6 +39,12 @@ final class LoadEngine: ClientDriverOwner {
     var queriesInFlight = 0
     var nextReport = MonotonicTime(0)
     private var nextStopCheck = MonotonicTime(0)
+    private var nextJournalFlush = MonotonicTime(0)
+    /// When the measurement began.
+    private(set) var measuredSince = ContinuousClock.now
+    /// When payments were last made.
+    private var produced = MonotonicTime(0)
+    let series: LineFile?
     /// How often the load has stopped something, see `LoadConfiguration.stops`.
     private var stops = 0
     /// Whether `live` knows that the load waits, and why.
@@ -56,9 +62,11 @@ final class LoadEngine: ClientDriverOwner {
     private static let paymentsPerIteration = 4_096
     /// In an overload, a payment that is later than so many nanoseconds is counted as not sent.
     private static let latestInOverload: UInt64 = 100_000_000
+    /// A load that is killed loses the journal's lines of at most this time.
+    private static let betweenJournalFlushes = MonotonicTime.Span.milliseconds(500)
 
     init(
-        configuration: LoadConfiguration, loop: any EventLoop, journal: LineFile?,
+        configuration: LoadConfiguration, loop: any EventLoop, journal: LineFile?, series: LineFile?,
         kept: KeptJournal?, finished: EventLoopPromise<LoadResult>
     ) throws {
         let wall = Clocks.wall()
@@ -97,6 +105,7 @@ final class LoadEngine: ClientDriverOwner {
             visitors = Visitors(configuration.abroad, identities: senders, seed: configuration.seed)
         }
         self.finished = finished
+        self.series = series
         schedule = LoadSchedule(plan: configuration.plan)
         let shards = configuration.topology.placements.count
         tally = LoadTally(
@@ -128,6 +137,10 @@ final class LoadEngine: ClientDriverOwner {
     func driverWillSend(_ driver: ClientDriver, now: MonotonicTime, isTick: Bool) {
         if isTick { followExcuses(now) }
         if banksAuthorise, isTick { endOverdue(now) }
+        if isTick, now >= nextJournalFlush {
+            nextJournalFlush = now + Self.betweenJournalFlushes
+            tally.flushJournal()
+        }
         switch phase {
         case .connecting(let since):
             let ready = driver.core.readyConnections
@@ -153,9 +166,10 @@ final class LoadEngine: ClientDriverOwner {
             // would never come to read the replies.
             if isTick || schedule.isUnlimited { produce(now) }
             guard isTick else { return }
+            plant(now)
+            guard !schedule.isPaused else { return tally.statistics.service.outages.pause() }
             resumePurchases(now)
             payFromAbroad(now)
-            plant(now)
         case .draining(let since):
             let seconds = Int(configuration.timeoutSeconds.rounded(.up))
             // Attempts that have begun may end after the plan.
@@ -181,13 +195,14 @@ final class LoadEngine: ClientDriverOwner {
         guard configuration.stops() > stops else { return false }
         stops += 1
         tally.statistics.interrupted = true
-        schedule.stop()
+        schedule.stop(at: (now - start).nanoseconds)
         return true
     }
 
     private func run(from now: MonotonicTime) {
         phase = .running
         start = now
+        produced = now
         nextReport = now + intervalSpan
         tally.statistics.begin(now: now, elapsed: 0, processes: configuration.processes)
         if warmUp == 0 { measure(now) }
@@ -203,6 +218,8 @@ final class LoadEngine: ClientDriverOwner {
             tally.statistics.begin(now: now, elapsed: (now - start).nanoseconds, processes: configuration.processes)
         }
         isWarm = true
+        measuredSince = .now
+        tally.statistics.service.steps = StepMeter(configuration.plan)
         payers?.begin()
         configuration.phase(.measuring)
     }
@@ -210,6 +227,13 @@ final class LoadEngine: ClientDriverOwner {
     /// Sends the payments that are due, and begins to drain when the plan is over.
     private func produce(_ now: MonotonicTime) {
         let elapsed = (now - start).nanoseconds
+        // To send the payments of a standstill all at once would be an overload that nobody has planned.
+        if now - produced > .seconds(1), case let gap = Duration.nanoseconds((now - produced).nanoseconds),
+            let end = Standstills.lastEnd, end > .now - gap
+        {
+            schedule.skip(to: elapsed)
+        }
+        produced = now
         let isPlanOver = makeDue(elapsed, now, &generator, &tally)
         sendLanes(now, all: isPlanOver)
         guard isPlanOver else { return }
@@ -226,11 +250,11 @@ final class LoadEngine: ClientDriverOwner {
     ) -> Bool {
         var made = 0
         // On a busy machine, iterations are rare. A load with a rate must keep to its schedule all the same.
-        let most = Self.paymentsPerIteration * (schedule.isUnlimited ? 1 : configuration.isOverload ? 2 : 4)
+        let most = Self.paymentsPerIteration * (schedule.isUnlimited ? 1 : schedule.isOverload ? 2 : 4)
         while made < most {
             let intended: UInt64
             switch schedule.due(at: elapsed) {
-            case .at(let time) where configuration.isOverload && elapsed - time > Self.latestInOverload:
+            case .at(let time) where elapsed - time > Self.latestInOverload && schedule.isOverload:
                 skip(generator.instruction, time, elapsed, &tally)
                 continue
             case .at(let time): intended = time

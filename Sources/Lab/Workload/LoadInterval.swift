@@ -97,15 +97,13 @@ package struct LoadInterval: Codable, Hashable, Sendable {
     }
 }
 
-extension [LoadInterval] {
-    /// A line for each interval, below a line with the names of the columns.
-    package var csv: String {
-        let header = "second,offered,sent,accepted,rejected,refused,unknown,late,notSent,p50Ms,p99Ms,maxMs,inFlight,"
-        let lines = map { one in
-            "\(one.number),\(one.offered),\(one.sent),\(one.accepted),\(one.rejected),\(one.refused),\(one.unknown),"
-                + "\(one.late),\(one.notSent),\(Fixed(one.p50Ms)),\(Fixed(one.p99Ms)),\(Fixed(one.maxMs)),"
-                + "\(one.inFlight),\(Fixed(one.generatorBusy))\n"
-        }
-        return header + "generatorBusy\n" + lines.joined()
+extension LoadInterval {
+    static let csvHeader =
+        "second,offered,sent,accepted,rejected,refused,unknown,late,notSent,p50Ms,p99Ms,maxMs,inFlight,generatorBusy\n"
+
+    /// The figures as a line below `csvHeader`.
+    var csv: String {
+        "\(number),\(offered),\(sent),\(accepted),\(rejected),\(refused),\(unknown),\(late),\(notSent),"
+            + "\(Fixed(p50Ms)),\(Fixed(p99Ms)),\(Fixed(maxMs)),\(inFlight),\(Fixed(generatorBusy))\n"
     }
 }

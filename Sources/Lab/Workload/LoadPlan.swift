@@ -3,19 +3,28 @@ import SuanpanText
 /// How many payments per second a load sends, and for how long.
 package struct LoadPlan: Codable, Hashable, Sendable {
     package struct Step: Codable, Hashable, Sendable {
-        /// Payments per second. With `nil`, as many as the cluster takes.
+        /// Payments per second; 0 is a pause. With `nil`, as many as the cluster takes.
         package var rate: Double?
         package var seconds: Double
-        package init(rate: Double?, seconds: Double) {
+        /// Whether the rate is meant to be too high. It may then be too high for the generator too. So payments that it
+        /// could make only 100 ms late count as `notSent`, instead of delaying all later ones.
+        package var isOverload: Bool
+
+        package init(rate: Double?, seconds: Double, isOverload: Bool = false) {
             self.rate = rate
             self.seconds = seconds
+            self.isOverload = isOverload
         }
     }
 
+    /// How many seconds a cluster has to recover after a step that is meant to be too high.
+    package static let overloadRecovery = 5.0
+
+    /// The first step includes the warm-up.
     package var steps: [Step]
 
     package init(steps: [Step]) {
-        precondition(!steps.isEmpty && steps.allSatisfy { $0.seconds > 0 && ($0.rate ?? 1) > 0 }, "steps of a load")
+        precondition(!steps.isEmpty && steps.allSatisfy { $0.seconds > 0 && ($0.rate ?? 0) >= 0 }, "steps of a load")
         self.steps = steps
     }
 
@@ -24,23 +33,6 @@ package struct LoadPlan: Codable, Hashable, Sendable {
     }
 
     package static func maximum(seconds: Double) -> LoadPlan { LoadPlan(steps: [Step(rate: nil, seconds: seconds)]) }
-
-    /// Reads a text such as `80000`, `20000:30s` or `20000:30s,80000:2m`. A step without a duration lasts `seconds`.
-    package init?(_ text: String, seconds: Double) {
-        var steps: [Step] = []
-        for part in text.split(separator: ",", omittingEmptySubsequences: false) {
-            let fields = part.split(separator: ":", omittingEmptySubsequences: false)
-            guard (1...2).contains(fields.count), let rate = Double(fields[0]), rate >= 1, rate <= 1e8 else {
-                return nil
-            }
-            guard let length = fields.count == 2 ? Self.seconds(String(fields[1])) : seconds, length > 0 else {
-                return nil
-            }
-            steps.append(Step(rate: rate, seconds: length))
-        }
-        guard !steps.isEmpty else { return nil }
-        self.steps = steps
-    }
 
     /// Reads a duration such as `500ms`, `30s`, `5m` or `1h`. A number without a unit means seconds. `nil` = it is no
     /// duration, or is longer than 10 million seconds. So the callers can count it in nanoseconds.
@@ -67,6 +59,8 @@ struct LoadSchedule {
     private var step = 0
     private var stepStart = 0.0
     private var sentInStep = 0.0
+    /// When the recovery from the last step ends that was meant to be too high.
+    private var recoveryEnd = 0.0
 
     init(plan: LoadPlan) { self.plan = plan }
 
@@ -76,23 +70,45 @@ struct LoadSchedule {
         while step < plan.steps.count {
             let current = plan.steps[step]
             let end = stepStart + current.seconds * 1e9
-            if let rate = current.rate {
+            if let rate = current.rate, rate > 0 {
                 let intended = stepStart + sentInStep * 1e9 / rate
                 if intended < end { return intended <= Double(now) ? .at(UInt64(intended)) : .none }
             } else if Double(now) < end {
-                return .unlimited
+                return current.rate == nil ? .unlimited : .none
             }
-            step += 1
-            stepStart = end
-            sentInStep = 0
+            endStep(at: end)
         }
         return .ended
+    }
+
+    private mutating func endStep(at end: Double) {
+        if plan.steps[step].isOverload { recoveryEnd = end + LoadPlan.overloadRecovery * 1e9 }
+        step += 1
+        stepStart = end
+        sentInStep = 0
+    }
+
+    /// Leaves out all payments that were due before `now`, in nanoseconds from the start.
+    mutating func skip(to now: UInt64) {
+        while step < plan.steps.count, case let end = stepStart + plan.steps[step].seconds * 1e9, end <= Double(now) {
+            endStep(at: end)
+        }
+        guard step < plan.steps.count, let rate = plan.steps[step].rate else { return }
+        sentInStep = max(sentInStep, ((Double(now) - stepStart) * rate / 1e9).rounded(.up))
     }
 
     @inline(__always)
     mutating func taken() { sentInStep += 1 }
 
     var isUnlimited: Bool { step < plan.steps.count && plan.steps[step].rate == nil }
+    var isPaused: Bool { step < plan.steps.count && plan.steps[step].rate == 0 }
+    var isOverload: Bool { step < plan.steps.count && plan.steps[step].isOverload }
 
-    mutating func stop() { step = plan.steps.count }
+    /// Whether the cluster is in an overload that the plan means, or may still recover from one.
+    func excusesCluster(at now: UInt64) -> Bool { isOverload && Double(now) >= stepStart || Double(now) < recoveryEnd }
+
+    mutating func stop(at now: UInt64) {
+        if step < plan.steps.count { endStep(at: Double(now)) }
+        step = plan.steps.count
+    }
 }

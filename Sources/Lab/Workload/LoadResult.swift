@@ -27,11 +27,17 @@ package struct LoadResult: Codable, Hashable, Sendable {
     package var maxMs = 0.0
     /// The p99 latency of each `LoadConfiguration.section`; `nil` = the load had no sections.
     package var sectionP99Ms: [String: Double]?
+    /// `nil` = the load has only one rate.
+    package var steps: [StepFigures]?
+    /// When the load's process stood still, in seconds from the end of the warm-up. The payments that were due then
+    /// were not offered. `nil` = never.
+    package var standstills: [ClosedRange<Double>]?
     package var availability = Availability()
     /// The p99 that limits apply to. Unlike `p99Ms`, it covers the payments without an outcome, and neither those that
     /// blame a bank nor those of a bank that a fault has touched.
     package var p99WaitMs = 0.0
-    /// The same two, of the payments whose shard had its quorum all the time, as far as `Excuses` has said.
+    /// The same two, of the payments whose shard had its quorum all the time, as far as `Excuses` has said, and that
+    /// met no overload that the plan meant.
     package var availabilityWithQuorum = Availability()
     package var p99WithQuorumMs = 0.0
     /// At a low rate, this is only the latency of a slow payment.
@@ -65,7 +71,7 @@ package struct LoadResult: Codable, Hashable, Sendable {
         case offeredRate, sent, withAuthorisation, notSent, late, accepted, acceptedPerSecond, rejected, refused
         case unknown, p50Ms, p90Ms, p99Ms, p999Ms, p9999Ms, maxMs, longestOutageMs, generatorLimited
         case cpuMicrosPerTransaction, payers, seconds, decidedInTime, acceptedInTime
-        case generatorBusy, interrupted, apart, errors, refusal, sectionP99Ms
+        case generatorBusy, interrupted, apart, errors, refusal, sectionP99Ms, steps, standstills
         case availability, p99WaitMs, availabilityWithQuorum, p99WithQuorumMs
     }
 
@@ -113,7 +119,23 @@ package struct LoadResult: Codable, Hashable, Sendable {
         rows += milliseconds.map { ["\($0.0), ms", figure($0.1)] }
         rows.append(["CPU per payment, µs", figure(cpuMicrosPerTransaction)])
         rows.append(["generator busy at most", "\(Int(generatorBusy * 100))%"])
-        return Table(["load", ""], rows: rows).text
+        return Table(["load", ""], rows: rows).text + (steps.map { "\n\($0.text)" } ?? "")
+    }
+
+    /// Says from when to when the load stood still. `nil` if it never did.
+    package var standstill: String? {
+        guard let standstills else { return nil }
+        let times = standstills.prefix(3).map { "from \(Fixed($0.lowerBound, 1)) s to \(Fixed($0.upperBound, 1)) s" }
+        let more = standstills.count > 3 ? [(standstills.count - 3).counted("more time")] : []
+        return "the run stood still \((times + more).joined(separator: ", and ")), as after Ctrl-Z or a sleep of this "
+            + "machine"
+    }
+
+    /// Says that debtors lacked the liquidity for over 1% of the payments. `nil` if they did not.
+    package var lackOfLiquidity: String? {
+        guard let count = rejected[Outcome.insufficientFunds.name], count * 100 > sent else { return nil }
+        return "\(Int(count * 100 / max(sent, 1)))% of the payments were rejected for lack of liquidity, which is less "
+            + "work for the cluster: raise the debtors' net debit caps, or settle more often"
     }
 
     /// How many payments were not served, and why. `nil` if all were.

@@ -12,6 +12,7 @@ package enum LoadRunner {
     /// - Throws: `Failure` if the load cannot run. If the load runs but finds problems, the result contains them.
     package static func run(_ configuration: LoadConfiguration) async throws -> LoadResult {
         try check(configuration)
+        Standstills.watch()
         suanpan_keep_large_allocations()
         let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
         defer { group.shutdownGracefully { _ in } }
@@ -43,6 +44,8 @@ package enum LoadRunner {
 
     private static func run(_ configuration: LoadConfiguration, on loop: any EventLoop) async throws -> LoadResult {
         let journal = try configuration.journalPath.map { try LineFile(path: $0) }
+        let series = try configuration.seriesPath.map { try LineFile(path: $0) }
+        series?.append(LoadInterval.csvHeader)
         let finished = loop.makePromise(of: LoadResult.self)
         let kept = journal == nil ? nil : configuration.journalKept.map { KeptJournal(payments: $0) }
         // Sharing the kept journal is safe: only the event loop uses it until the load is over.
@@ -50,7 +53,8 @@ package enum LoadRunner {
         loop.execute {
             do {
                 let engine = try LoadEngine(
-                    configuration: configuration, loop: loop, journal: journal, kept: shared, finished: finished)
+                    configuration: configuration, loop: loop, journal: journal, series: series, kept: shared,
+                    finished: finished)
                 // The driver refers to the engine only weakly. This reference keeps it alive until the load is over.
                 let keep = NIOLoopBound(engine, eventLoop: loop)
                 finished.futureResult.whenComplete { _ in _ = keep.value.phase }
@@ -64,10 +68,12 @@ package enum LoadRunner {
             result = try await finished.futureResult.get()
         } catch {
             try? journal?.finish()
+            try? series?.finish()
             throw error
         }
         if let journal { kept?.write(to: journal, slots: configuration.topology.slots) }
         try journal?.finish()
+        try series?.finish()
         return result
     }
 

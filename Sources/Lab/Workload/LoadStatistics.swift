@@ -46,7 +46,8 @@ struct LoadStatistics {
     /// The payments that each shard has accepted since the warm-up, by its number.
     private(set) var acceptedByShard: [UInt64]
     private var intervalStart = MonotonicTime(0)
-    private var number = 0
+    /// The number of the last interval.
+    var number = 0
     private var busyBefore: UInt64 = 0
     /// Measures how busy the generator's thread is, over half a second or more, even if an interval is shorter.
     private var busyStart = MonotonicTime(0)
@@ -58,9 +59,9 @@ struct LoadStatistics {
     /// An hour, in microseconds.
     private static let longestLatency: UInt64 = 3_600_000_000
 
-    static func histogram() -> Histogram<UInt64> {
+    static func histogram(digits: SignificantDigits = .three) -> Histogram<UInt64> {
         Histogram(
-            lowestDiscernibleValue: 1, highestTrackableValue: longestLatency, numberOfSignificantValueDigits: .three)
+            lowestDiscernibleValue: 1, highestTrackableValue: longestLatency, numberOfSignificantValueDigits: digits)
     }
 
     /// The latency between two moments in nanoseconds, as the histograms take it.
@@ -239,6 +240,9 @@ struct LoadStatistics {
         result.apart = apart.outcomes
         return result
     }
+
+    /// The figures of each step of a plan that has ended. `nil` = it has only one, or has ended in its warm-up.
+    func steps(warmUp: Double) -> [StepFigures]? { to.flatMap { service.steps?.figures(warmUp: warmUp, end: $0) } }
 
     /// The counts that are not 0, by the name of their code.
     private static func named(_ counts: [UInt64], _ name: (UInt8) -> String?) -> [String: UInt64] {

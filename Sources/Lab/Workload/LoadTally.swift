@@ -81,6 +81,6 @@ struct LoadTally {
         }
     }
 
-    /// Passes the collected lines to the journal. Call it when the load ends.
+    /// Passes the collected lines to the journal.
     mutating func flushJournal() { journal?.append(&journalLines) }
 }

@@ -38,7 +38,7 @@ package struct OutageMeter: Sendable {
     }
 
     /// If nothing is offered for this long after a payment has failed, the outage has ended with that payment.
-    private static let pause: UInt64 = 1_000_000_000
+    private static let idle: UInt64 = 1_000_000_000
 
     private var shards: [Shard]
     /// Outages count from the end of the warm-up, and only if they begin while the load still offers payments.
@@ -68,6 +68,11 @@ package struct OutageMeter: Sendable {
         if shards[shard].open == 0 { endOutage(of: shard, at: now) }
     }
 
+    /// The load offers nothing now. So the outage of a shard without an open payment has ended with its last one.
+    package mutating func pause() {
+        for shard in shards.indices where shards[shard].open == 0 { endOutage(of: shard, at: shards[shard].failedAt) }
+    }
+
     /// For each shard, the longest outage that has ended since the last call, and the one that lasts.
     package mutating func take(at now: UInt64) -> [Outage] {
         var outages: [Outage] = []
@@ -91,7 +96,7 @@ package struct OutageMeter: Sendable {
 
     private mutating func endIfIdle(_ shard: Int, at now: UInt64) {
         let failedAt = shards[shard].failedAt
-        if shards[shard].open == 0, now > failedAt + Self.pause { endOutage(of: shard, at: failedAt) }
+        if shards[shard].open == 0, now > failedAt + Self.idle { endOutage(of: shard, at: failedAt) }
     }
 
     @inline(__always)

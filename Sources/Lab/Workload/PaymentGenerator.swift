@@ -243,6 +243,9 @@ package struct PaymentGenerator {
         return payment
     }
 
+    /// The share of the refunds among the payments that `nextOfClearing` does not repeat.
+    static let refundShare = 30.0 / 947
+
     private mutating func nextOfClearing() -> Step {
         // Of 1,000 steps, 50 are queries, 3 are duplicates, 30 are refunds, 1 is a signing, and some are payments that
         // the ledger rejects.

@@ -5,11 +5,13 @@ import SuanpanClearingModel
 struct ServiceMeter {
     var outages: OutageMeter
     var decisions: DecisionMeter
+    /// It begins with the measurement. `nil` = the load has only one rate.
+    var steps: StepMeter?
     private(set) var availability = Availability()
     private(set) var excuses = Excuses.State()
-    /// For each shard, the last moment at which faults had taken its quorum.
-    private var lackedQuorumAt: [UInt64]
-    /// The availability of the payments whose shard had its quorum from their beginning to their end.
+    /// For each shard, the last moment at which faults had taken its quorum, or the plan meant to overload it.
+    private var excusedAt: [UInt64]
+    /// The availability of the payments whose shard had no such excuse from their beginning to their end.
     private var withQuorum = Availability()
     private var waitsWithQuorum = LoadStatistics.histogram()
     private var otherWaits = LoadStatistics.histogram()
@@ -18,7 +20,7 @@ struct ServiceMeter {
     init(shards: Int) {
         outages = OutageMeter(shards: shards)
         decisions = DecisionMeter(shards: shards)
-        lackedQuorumAt = Array(repeating: 0, count: shards)
+        excusedAt = Array(repeating: 0, count: shards)
     }
 
     /// Forgets everything before this moment, at which the measurement begins.
@@ -31,9 +33,10 @@ struct ServiceMeter {
         outages.measured = now..<UInt64.max
     }
 
-    mutating func follow(_ excuses: Excuses.State, at now: UInt64) {
+    mutating func follow(_ excuses: Excuses.State, isOverloaded: Bool = false, at now: UInt64) {
         self.excuses = excuses
-        for shard in excuses.shardsWithoutQuorum { lackedQuorumAt[Int(shard.rawValue)] = now }
+        if isOverloaded { for shard in excusedAt.indices { excusedAt[shard] = now } }
+        for shard in excuses.shardsWithoutQuorum { excusedAt[Int(shard.rawValue)] = now }
     }
 
     /// - Parameter cause: `nil` = the payment was served.
@@ -42,12 +45,13 @@ struct ServiceMeter {
         if !payment.isBankTouched { outages.ended(in: shard, isServed: cause == nil, at: now) }
         guard payment.intended >= outages.measured.lowerBound else { return }
         availability.add(cause)
-        let hadQuorum = payment.intended >= lackedQuorumAt[shard]
-        if hadQuorum { withQuorum.add(cause) }
+        steps?.ended(cause, intended: payment.intended, at: now)
+        let isUnexcused = payment.intended >= excusedAt[shard]
+        if isUnexcused { withQuorum.add(cause) }
         // A payer without an outcome has waited longest of all.
         guard cause == nil || cause == .unknown, !payment.isBankTouched else { return }
         let wait = LoadStatistics.microseconds(from: payment.intended, to: now)
-        if hadQuorum { waitsWithQuorum.record(wait) } else { otherWaits.record(wait) }
+        if isUnexcused { waitsWithQuorum.record(wait) } else { otherWaits.record(wait) }
     }
 
     mutating func notSent(to shard: Int, intended: UInt64, at now: UInt64) {

@@ -1,17 +1,18 @@
 import Foundation
+import SuanpanCommandSupport
 
 /// Checks a condition again and again, and returns its first value that is not `nil`. Returns `nil` when the time is
-/// over, after at least one check.
+/// over, after at least one check. The time begins again after a standstill of this process (`Standstills`).
 ///
 /// - Throws: `CancellationError`, and what `check` throws.
 package func poll<Value>(
     every pause: Duration = .milliseconds(50), for timeout: Duration,
     isolation: isolated (any Actor)? = #isolation, _ check: () async throws -> Value?
 ) async throws -> Value? {
-    let end = ContinuousClock.now + timeout
+    let start = ContinuousClock.now
     while true {
         if let value = try await check() { return value }
-        if ContinuousClock.now >= end { return nil }
+        if ContinuousClock.now >= max(start, Standstills.lastEnd ?? start) + timeout { return nil }
         try await Task.sleep(for: pause)
     }
 }

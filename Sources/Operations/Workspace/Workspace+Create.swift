@@ -149,6 +149,7 @@ extension Workspace {
             try FileStore.removeAll("\(root)/\(name)")
         }
         try FileStore.removeAll(lockFile)
+        if !FileStore.isLocked(runLockFile) { try FileStore.removeAll(runLockFile) }
         try removeIgnoreFile()
         // Remove this file last. If the command is interrupted before this point, the user can repeat it.
         try FileStore.removeAll(stateFile)

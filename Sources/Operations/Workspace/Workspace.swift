@@ -54,6 +54,9 @@ package struct Workspace: Hashable, Sendable {
     /// one.
     package var dirOption: String { " --dir \(root.shellWord)" }
 
+    /// An experiment locks this file for as long as it uses the workspace.
+    package var runLockFile: String { "\(root)/run.lock" }
+
     package var hasCluster: Bool { FileStore.exists(stateFile) }
 
     package func state() throws(Failure) -> ClusterState {

@@ -1,3 +1,4 @@
+import Dispatch
 import Glibc
 import SuanpanText
 import Synchronization
@@ -13,6 +14,22 @@ package enum Terminal {
     package static func note(_ text: String) {
         write(fitted(text.naming(workspace: workspace), to: STDERR_FILENO), to: STDERR_FILENO)
     }
+
+    /// Like `note`, but returns at once, even if nobody reads. Whatever is written later still comes after the text. If
+    /// very many texts wait already, it is dropped.
+    package static func noteWithoutWaiting(_ text: String) {
+        guard waitingNotes.load(ordering: .relaxed) < maximumWaitingNotes else { return }
+        waitingNotes.add(1, ordering: .relaxed)
+        let line = line(fitted(text.naming(workspace: workspace), to: STDERR_FILENO))
+        noteQueue.async {
+            Array(line.utf8).withUnsafeBufferPointer { writeNow($0, to: STDERR_FILENO) }
+            waitingNotes.subtract(1, ordering: .releasing)
+        }
+    }
+
+    private static let noteQueue = DispatchQueue(label: "notes")
+    private static let waitingNotes = Atomic(0)
+    private static let maximumWaitingNotes = 100_000
 
     /// The path of the workspace on which this process works, for suggested commands; `nil` for the default one.
     package static var workspace: String? {
@@ -103,11 +120,18 @@ package enum Terminal {
     }
 
     private static func write(_ text: String, to descriptor: Int32) {
-        var line = text.hasSuffix("\n") ? text : text + "\n"
+        var line = line(text)
         line.withUTF8 { write($0, to: descriptor) }
     }
 
+    private static func line(_ text: String) -> String { text.hasSuffix("\n") ? text : text + "\n" }
+
     private static func write(_ bytes: UnsafeBufferPointer<UInt8>, to descriptor: Int32) {
+        if waitingNotes.load(ordering: .acquiring) > 0 { noteQueue.sync {} }
+        writeNow(bytes, to: descriptor)
+    }
+
+    private static func writeNow(_ bytes: UnsafeBufferPointer<UInt8>, to descriptor: Int32) {
         var offset = 0
         while offset < bytes.count {
             let count = Glibc.write(descriptor, bytes.baseAddress! + offset, bytes.count - offset)

@@ -30,7 +30,8 @@ extension Scenario {
     /// Draws a schedule for a new cluster. The same arguments always give the same schedule.
     ///
     /// - Parameter seconds: about when the last fault ends, counted from the beginning of the load.
-    package static func drawn(seed: UInt64, profile: Profile, seconds: Double, rate: Int?, cluster: Cluster) -> Scenario
+    package static func drawn(seed: UInt64, profile: Profile, seconds: Double, rate: RateCurve?, cluster: Cluster)
+        -> Scenario
     {
         let layout = Layout(
             nodes: zip(1..., cluster.places).map { (NodeID($0), $1.city) },
@@ -44,7 +45,7 @@ extension Scenario {
     }
 
     /// The same for a cluster that exists. The scenario has no steps if no fault of the profile is possible there.
-    package static func drawn(seed: UInt64, profile: Profile, seconds: Double, rate: Int?, on layout: Layout)
+    package static func drawn(seed: UInt64, profile: Profile, seconds: Double, rate: RateCurve?, on layout: Layout)
         -> Scenario
     {
         var scenario = mainPath

@@ -6,6 +6,15 @@ extension Scenario {
     package var yaml: String {
         let words = about.split(whereSeparator: \.isWhitespace).map(String.init)
         let comment = words.wrapped(indent: "", columns: 119).map { "# \($0)\n" }
+        let file = try? Yams.serialize(node: node, width: -1, allowUnicode: true)
+        guard let file else { preconditionFailure("texts, lists and blocks are always YAML") }
+        return comment.joined() + file
+    }
+
+    /// The values of that file by their paths, such as `cluster.latency` or `faults.2.kill`.
+    package var keys: [String: String] { Dictionary(node.values(below: [])) { first, _ in first } }
+
+    private var node: Node {
         let shape = cluster.map {
             Node(line: [
                 .init("nodes", $0.nodes), .init("cities", $0.sites), .init("shards", $0.shards),
@@ -40,23 +49,19 @@ extension Scenario {
             .init("expect", expected.allSatisfy { $0.value == nil } ? nil : Node(line: expected)),
             .init("may-stop", mayStop ? true : nil),
         ]
-        let file = try? Yams.serialize(node: Node(fields, style: .block), width: -1, allowUnicode: true)
-        guard let file else { preconditionFailure("texts, lists and blocks are always YAML") }
-        return comment.joined() + file
+        return Node(fields, style: .block)
     }
 }
 
 extension Scenario.Load {
-    /// `5000`, `60%` or `max`.
-    package var rateText: String { percent.map { "\($0)%" } ?? rate?.description ?? "max" }
-
     fileprivate var node: Node {
         func changed<Value: Equatable>(_ key: KeyPath<Self, Value>) -> Value? {
             self[keyPath: key] == Self()[keyPath: key] ? nil : self[keyPath: key]
         }
         return Node(line: [
-            .init("rate", rateText), .init("overload", changed(\.isOverload)), .init("capacity", capacity),
-            .init("from", from), .init("until", until?.timeText), .init("mix", mix),
+            .init("rate", rate?.description ?? "max"), .init("overload", changed(\.isOverload)),
+            .init("capacity", capacity), .init("mix", mix),
+            .init("largest-debtor", largestDebtor.map { "\(($0 * 100).rounded(places: 6).exactText)%" }),
             .init("warm-up", changed(\.warmUp)?.timeText), .init("steady", steady.timeText),
             .init("for", seconds?.timeText), .init("payments", payments), .init("credits", changed(\.credits)),
             .init("authorise", changed(\.authorise)), .init("batch", changed(\.batch)),
@@ -109,4 +114,11 @@ extension Node {
 
     /// `{a: 1, b: 2}`
     init(line fields: [Field]) { self.init(fields, style: .flow) }
+
+    /// All texts in this node, each with its path. The items of a list count from 1.
+    fileprivate func values(below path: [String]) -> [(String, String)] {
+        if let mapping { return mapping.flatMap { $0.value.values(below: path + [$0.key.string ?? ""]) } }
+        if let sequence { return zip(1..., sequence).flatMap { $1.values(below: path + ["\($0)"]) } }
+        return [(path.joined(separator: "."), string ?? "")]
+    }
 }

@@ -29,19 +29,15 @@ package struct Scenario: Codable, Hashable, Sendable {
     /// The texts are the raw values of `LoadMix`, `LoadCredits` and `LoadAuthorisations`. `LoadConfiguration` explains
     /// the limits on requests.
     package struct Load: Codable, Hashable, Sendable {
-        /// Payments per second. `nil` = as many as the cluster takes; 0 = only `gateways` or a user's program pay.
-        package var rate: Int? = 20_000
-        /// The rate in percent of the capacity, until a trial has measured the capacity and set `rate`.
-        package var percent: Int?
-        /// Whether the rate is meant to be more than the cluster carries. Then only `expect` judges the service.
+        /// `nil` = as many payments as the cluster takes; 0 = only `gateways` or a user's program pay.
+        package var rate: RateCurve? = 20_000
+        /// Whether the whole load is meant to be more than the cluster carries. Then only `expect` judges the service.
         package var isOverload = false
-        /// The TPS that the cluster serves without a fault. It is measured if the rate is a percentage.
+        /// The TPS that the cluster serves without a fault. It is measured if a rate is a percentage. A step with a
+        /// higher rate is meant to be too high.
         package var capacity: Int?
-        /// Another rate for the warm-up and the baseline, so that the load takes a step.
-        package var from: Int?
-        /// When the load falls to a quarter of its rate, in seconds. This shows how the cluster recovers from an
-        /// overload.
-        package var until: Double?
+        /// The share of all payments that the largest bank pays, from 0 to 1. `nil` = as usual.
+        package var largestDebtor: Double?
         /// `transfers` (no authorisation) or `clearing` (most payments need it).
         package var mix = "transfers"
         package var credits = "mix"
@@ -64,6 +60,11 @@ package struct Scenario: Codable, Hashable, Sendable {
         package init() {}
 
         package var isIdle: Bool { rate == 0 }
+        /// How long the load runs at least: for `seconds`, and to the end of its curve. `nil` = neither says it.
+        package var length: Double? { rate?.length(atLeast: seconds) ?? seconds }
+
+        /// Whether a step with this rate is meant to be more than the cluster carries.
+        package func isMeantTooHigh(_ rate: Double) -> Bool { isOverload || rate > Double(capacity ?? .max) }
     }
 
     /// How the simulated banks respond.

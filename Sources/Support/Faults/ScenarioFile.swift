@@ -58,7 +58,7 @@ package enum ScenarioFile {
         if let value = top["may-stop"] { scenario.mayStop = try value.flag("may-stop") }
         if let faults = top["faults"] {
             scenario.steps = try StepReader.read(faults, of: scenario)
-        } else if load.seconds == nil, load.payments == nil, scenario.traps == nil {
+        } else if load.length == nil, load.payments == nil, scenario.traps == nil {
             throw top.whole.error(
                 "the scenario has no 'faults', and its load has no end",
                 "give the load 'for: 20s', or add faults, for example:\n\(example)")
@@ -139,38 +139,47 @@ package enum ScenarioFile {
     private static func load(_ value: YAMLValue, _ defaults: Scenario.Load) throws(ConfigurationError) -> Scenario.Load
     {
         let keys = [
-            "rate", "overload", "capacity", "from", "until", "mix", "credits", "authorise", "warm-up", "steady", "for",
+            "rate", "overload", "capacity", "largest-debtor", "mix", "credits", "authorise", "warm-up", "steady", "for",
             "payments", "batch", "connections", "in-flight", "per-connection", "per-shard", "seed", "stored",
         ]
+        for key in value.keys ?? [] {
+            let name = try key.text("a key")
+            let curve = "as in rate: \"1000:30s,2000\""
+            if name.first?.isNumber == true {
+                throw key.error(
+                    "a comma has ended the rate before '\(name)'",
+                    "write one rate without a comma, as in 1500, or put its steps in quotes, \(curve)")
+            }
+            if ["from", "until"].contains(name) {
+                throw key.error("unknown key '\(name)' in 'load'", "give the rate steps, \(curve)")
+            }
+        }
         let block = try value.block("'load'", keys: keys)
         func count(_ key: String, upTo most: Int = 1_000_000) throws(ConfigurationError) -> Int? {
             try block[key]?.number(key, in: 1...most)
         }
         var load = defaults
-        if let rate = block["rate"], case let text = try rate.text("rate"), text.hasSuffix("%") {
-            guard let percent = Int(text.dropLast()), (1...1_000).contains(percent) else {
-                throw rate.error("rate is '\(text)'", "give a whole percentage of the capacity, from 1% to 1000%")
+        if let rate = block["rate"], case let text = try rate.text("rate") {
+            do throws(RateCurve.Mistake) {
+                load.rate = text == "max" ? nil : try RateCurve(reading: text)
+            } catch {
+                throw rate.error("rate is '\(text.shortened(to: 40))': \(error.problem)", error.remedy)
             }
-            load.percent = percent
-        } else {
-            let isMaximum = try block["rate"]?.text("rate") == "max"
-            load.rate = isMaximum ? nil : try block["rate"]?.number("rate", in: 0...100_000_000) ?? load.rate
+        }
+        if let share = block["largest-debtor"], case let text = try share.text("largest-debtor") {
+            guard text.hasSuffix("%"), let percent = Double(text.dropLast()), (1...100).contains(percent) else {
+                throw share.error("largest-debtor is '\(text)'", "give its share of all payments, as in 60%")
+            }
+            load.largestDebtor = (percent / 100).rounded(places: 8)
         }
         load.isOverload = try block["overload"]?.flag("overload") ?? false
         load.capacity = try count("capacity", upTo: 100_000_000)
-        load.from = try count("from", upTo: 100_000_000)
         load.mix = try block["mix"]?.choice("mix", of: ["transfers", "clearing"]) ?? load.mix
         load.credits = try block["credits"]?.choice("credits", of: ["mix", "inside", "across"]) ?? load.credits
         load.authorise = try block["authorise"]?.choice("authorise", of: ["mix", "always", "never"]) ?? load.authorise
         load.warmUp = try block["warm-up"]?.seconds("warm-up", mayBeZero: true) ?? load.warmUp
         load.steady = try block["steady"]?.seconds("steady") ?? load.steady
         load.seconds = try block["for"]?.seconds("for")
-        if let until = block["until"], case let seconds = try until.seconds("until") {
-            guard load.rate != nil, seconds > load.steady, seconds < load.seconds ?? 0 else {
-                throw until.error("the rate cannot fall then", "give a 'rate', and a time between 'steady' and 'for'")
-            }
-            load.until = seconds
-        }
         load.payments = try block["payments"]?.number("payments", in: 1...1_000_000_000_000)
         load.stored = try count("stored", upTo: 10_000_000_000)
         load.batch = try count("batch", upTo: Limits.maximumRecords) ?? load.batch

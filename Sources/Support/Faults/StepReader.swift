@@ -15,7 +15,7 @@ struct StepReader {
     private var lastNumbers: [Int] = []
     private var steps: [Scenario.Step] { scenario.steps }
     private var faults: FaultFormat {
-        FaultFormat(cluster: scenario.cluster, rate: scenario.load.rate ?? 0, added: scenario.addedCities)
+        FaultFormat(cluster: scenario.cluster, rate: Int(scenario.load.rate?.highest ?? 0), added: scenario.addedCities)
     }
 
     static func read(_ value: YAMLValue, of scenario: Scenario) throws(ConfigurationError) -> [Scenario.Step] {

@@ -75,7 +75,8 @@ struct ResultTests {
         let steady = [Double](repeating: 5, count: 10)
         func figure(_ name: String = "time until p99 is under 20 ms", after p99s: [Double]) -> Double? {
             var run = Self.run("step")
-            (run.scenario.load.steady, run.tenths) = (1, Self.tenths(steady + p99s))
+            run.scenario.resize(toSeconds: 3)
+            run.tenths = Self.tenths(steady + p99s)
             return Self.figure(name, run)
         }
         let rough = [80, 30, 5, 5, 40] + steady + [90]

@@ -147,6 +147,15 @@ struct AdviceTests {
         #expect(record.forecast { $0.survive = .nothing }.summary.hasCarriedPeak == true)
     }
 
+    @Test func aDebtorThatWasSentCountsAsTried() async throws {
+        var record = try await CalculatedCluster.record { ($0.cores, $0.runningPeak) = (16, 33_000) }
+        (record.largestDebtor, record.requirements.largestDebtor) = (0.7, 0.7)
+        #expect(record.forecast().summary.hasCarriedPeak == true && record.forecast().text.contains("made 70%"))
+        #expect(record.forecast { $0.largestDebtor = 0.8 }.summary.hasCarriedPeak == nil)
+        #expect(record.forecast { $0.peak = 900_000 }.summary.hasCarriedPeak == false)
+        #expect(record.forecast { ($0.peak, $0.largestDebtor) = (900_000, 0.3) }.summary.hasCarriedPeak == nil)
+    }
+
     @Test func aResultOfTheFirstReleaseIsRead() async throws {
         var record = try await CalculatedCluster.record()
         record.requirements.machine.cores = 8

@@ -48,17 +48,19 @@ struct BuiltInScenarioTests {
         #expect(plain.load.mix == "transfers" && plain.subscribers == nil && plain.windows == nil)
     }
 
-    @Test func thePlanOfALoad() {
+    @Test func thePlanOfALoad() throws {
         var load = Scenario.Load()
         (load.rate, load.warmUp, load.seconds) = (800, 2, 20)
         #expect(load.plan(isOpen: false) == .rate(800, seconds: 22))
         #expect(load.plan(isOpen: true).totalSeconds > Scenario.Load.endless)
-        load.from = 200
+        load.rate = try RateCurve(reading: "200:5s,800")
         #expect(load.plan(isOpen: false).steps == [.init(rate: 200, seconds: 7), .init(rate: 800, seconds: 15)])
-        var surge = Scenario.Load()
-        (surge.rate, surge.until, surge.seconds) = (800, 30, 37)
-        #expect(surge.plan(isOpen: false).steps == [.init(rate: 800, seconds: 30), .init(rate: 200, seconds: 7)])
-        (load.rate, load.from) = (nil, nil)
+        #expect(load.plan(seconds: 4) == .rate(200, seconds: 6))
+        let surge = try #require(Scenario.builtIn.first { $0.name == "overload" }).withCapacity(400).load
+        #expect(
+            surge.plan(isOpen: false).steps
+                == [.init(rate: 800, seconds: 33, isOverload: true), .init(rate: 200, seconds: 7)])
+        load.rate = nil
         #expect(load.plan(isOpen: false) == .maximum(seconds: 22))
     }
 }

@@ -1,5 +1,6 @@
 import Foundation
 import SuanpanExperiments
+import SuanpanFaults
 import SuanpanTestKit
 import SuanpanText
 import Testing
@@ -41,6 +42,37 @@ struct ComparisonPageTests {
         let rows = comparison.text.split(separator: "\n").filter { $0.hasPrefix("throughput") }
         #expect(rows.map { $0.split(separator: " ").suffix(3) } == [["400", "200", "0.50"], ["100", "300", "3.00"]])
         #expect(PageTags.problems(ofReport: comparison.html) == [])
+    }
+
+    @Test func everyKeyThatDiffersIsNamed() throws {
+        func file(_ latency: String, _ fault: String) throws -> RunFile {
+            var run = EvaluationSample.run()
+            let text = "version: 1\nname: a\ncluster: {latency: \(latency)}\nfaults: [{at: 5s, \(fault): 3, for: 2s}]"
+            run.scenario = try ScenarioFile.read(text, file: "a.yaml")
+            return RunFile(runs: [run])
+        }
+        let comparison = try RunComparison(old: file("5ms", "kill"), new: file("20ms", "power-off"))
+        #expect(comparison.warnings == ["the scenarios differ in 3 keys"])
+        #expect(comparison.text.contains(/cluster.latency +5ms +20ms\nfaults.1.kill +3 +-\nfaults.1.power-off +- +3/))
+        #expect(JSON.text(comparison.result).contains(#"{"key":"cluster.latency","new":"20ms","old":"5ms"}"#))
+        #expect(comparison.html.contains("faults.1.power-off") && PageTags.problems(ofReport: comparison.html) == [])
+        #expect(try RunComparison(old: file("5ms", "kill"), new: file("5ms", "kill")).warnings == [])
+    }
+
+    @Test func seriesAreComparedByMediansThatHideNoLoss() {
+        func series(_ runs: [(p99: Double, lost: UInt64)]) -> [RunFile] {
+            runs.map { p99, lost in
+                var run = EvaluationSample.run()
+                run.load.p99Ms = p99
+                run.audit?.missing = lost
+                return RunFile(runs: [run])
+            }
+        }
+        let comparison = RunComparison(old: series([(10, 0), (900, 0), (12, 0)]), new: series([(30, 0), (50, 2)]))
+        let json = JSON.text(comparison.result)
+        #expect(json.contains(#""change":"worse","name":"latency, p99","new":40,"newText":"40 ms","old":12,"#))
+        #expect(json.contains(#""change":"worse","name":"lost payments","new":2,"#))
+        #expect(comparison.text.contains("medians of 3 old runs and 2 new runs"))
     }
 
     @Test func aRunFileIsReadAgain() throws {

@@ -36,7 +36,7 @@ struct GatewayServiceTests {
 
     @Test(arguments: [Fault.gateway(1), .pauseGateway(1), .kill(.node(1))], [0, 20_000])
     func anOutageIsInEveryOutput(fault: Fault, rate: Int) throws {
-        let run = try run([fault]) { ($0.load.rate, $0.limits[fault.kind]) = (rate, .init(outage: 1)) }
+        let run = try run([fault]) { ($0.load.rate, $0.limits[fault.kind]) = (RateCurve(rate), .init(outage: 1)) }
         let evaluation = Evaluation(run)
         var junit = JUnit()
         junit.add(evaluation, named: "run")

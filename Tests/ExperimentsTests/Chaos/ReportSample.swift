@@ -32,7 +32,7 @@ struct ReportSample {
                 return RunRecord.Node(id: NodeID(UInt32(node + 1)), city: city + outside)
             },
             shards: shards)
-        (record.scenario.seed, record.started, record.scenario.load.rate) = (7, 1_797_624_311_177, rate)
+        (record.scenario.seed, record.started, record.scenario.load.rate) = (7, 1_797_624_311_177, RateCurve(rate))
         record.command = "suanpan chaos run .suanpan/chaos/7/scenario.yaml\(outside)"
         record.conditions["machine"] = "AMD EPYC, 2 cores\(outside)"
         record.scenario.limits = [.kill: Scenario.Limit(outage: 0.8)]

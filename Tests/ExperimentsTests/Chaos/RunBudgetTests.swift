@@ -34,7 +34,7 @@ struct RunBudgetTests {
     func theRateAndTheDurationOfARefusalFit(disk: Double, memory: Double) throws {
         func refused(rate: Int = 80_000, seconds: Int = 300) -> String {
             var scenario = peak
-            (scenario.load.rate, scenario.load.seconds) = (rate, Double(seconds))
+            (scenario.load.rate, scenario.load.seconds) = (RateCurve(rate), Double(seconds))
             return refusal(budget(scenario, disk: disk, memory: memory))
         }
         let match = try #require(refused().firstMatch(of: /--rate (\d+), or .* (\d+) s/), "\(refused())")
@@ -54,9 +54,17 @@ struct RunBudgetTests {
     }
 
     @Test func everyBuiltInScenarioFitsAUsualMachine() {
-        for scenario in Scenario.builtIn where scenario.load.percent == nil {
+        for scenario in Scenario.builtIn where scenario.load.rate?.hasPercentages != true {
             #expect(refusal(budget(scenario, disk: 14e9, memory: 4e9)) == "", "\(scenario.name)")
         }
+    }
+
+    @Test func aCurveNeedsWhatItsStepsSend() throws {
+        var scenario = peak
+        scenario.load.rate = try RateCurve(reading: "80000:30s,0")
+        #expect(refusal(budget(scenario, disk: 10e9)) == "" && refusal(budget(peak, disk: 10e9)) != "")
+        scenario.load.rate = try RateCurve(reading: "1000:10m,80000:5m")
+        #expect(refusal(budget(scenario, disk: 20e9)).contains(/it fits with \d+% of each rate/))
     }
 
     @Test func noAdviceIsGivenThatWouldNotHelp() {

@@ -11,6 +11,19 @@ struct RunTimelineTests {
         Scenario.Step(number, begins, fault, seconds: 2)
     }
 
+    @Test func aStandstillKeepsFaultsApart() {
+        var timeline = RunTimeline([step(1, .at(5)), step(2, .at(8)), step(3, .at(11))])
+        timeline.begin(1, at: 5)
+        timeline.delay(by: 60, until: 66)
+        #expect(timeline.due(at: 66.9) == nil && timeline.due(at: 67)?.action == .end)
+        timeline.end(1)
+        #expect(timeline.due(at: 67.9) == nil && timeline.due(at: 68)?.step.number == 2)
+        // The run learns of this standstill only after it has begun the step.
+        timeline.begin(2, at: 100)
+        timeline.delay(by: 32, until: 100)
+        #expect(timeline.due(at: 102)?.action == .end)
+    }
+
     @Test func stepsBeginAndEndInTurn() {
         var last = step(3, .after(1))
         last.wait = 1

@@ -2,4 +2,4 @@
 version: 1
 name: step
 cluster: {nodes: 3, shards: 6}
-load: {from: 20000, rate: 80000, connections: 16, warm-up: 5s, steady: 10s, for: 30s}
+load: {rate: "20000:10s,80000:20s", connections: 16, warm-up: 5s, steady: 10s}

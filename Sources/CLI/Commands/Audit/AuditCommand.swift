@@ -58,7 +58,7 @@ struct AuditCommand: AsyncParsableCommand {
         let scope = AuditScope(day: day, shard: shard)
         let progress: @Sendable (String, Double) -> Void = { Terminal.progress($0, done: $1) }
         let workspace = location.workspace
-        let report =
+        var report =
             if let backup {
                 try await workspace.audit(
                     backup: backup, states: workspace.reportedStates(), journal: journal, notifications: notifications,
@@ -68,13 +68,23 @@ struct AuditCommand: AsyncParsableCommand {
                     journal: journal, notifications: notifications, scope: scope, progress: progress)
             }
         Terminal.progress(nil)
+        if let journal { report.doubtEmptyJournal(journal) }
         output.render(report)
         if let lost { try OutputFile.write(report.lost.map { "\($0)\n" }.joined(), to: lost) }
         if report.verdict != .valid { throw ExitCode(report.verdict.exitCode) }
     }
 }
 
-extension AuditReport: Output {}
+extension AuditReport: Output {
+    /// Whoever names a journal wants its payments checked. An empty one is what a load leaves that has died early.
+    fileprivate mutating func doubtEmptyJournal(_ path: String) {
+        let lines = acknowledged + refused + unknownAccepted + unknownRejected + unknownNeverDecided
+        guard lines == 0, verdict == .valid else { return }
+        verdict = .unknown
+        unchecked.append("\(path) has no payment, so nothing shows that no acknowledged decision was lost")
+        uncheckedCount += 1
+    }
+}
 
 private func readable(_ path: String) throws -> String {
     guard access(path, R_OK) != 0 else { return path }

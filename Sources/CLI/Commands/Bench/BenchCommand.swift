@@ -24,7 +24,8 @@ struct BenchCommand: AsyncParsableCommand {
             \(StorageCase.all.map { "\($0.name): \($0.about)" }.joined(separator: "\n"))
 
             Exit codes: 0 every case is valid, 1 its safety or its service failed, 2 something was not checked, \
-            3 a case is inconclusive (this machine did not carry its load), 130 interrupted.
+            3 a case is inconclusive (this machine did not carry its load, the run stood still, or somebody else \
+            injected a fault), 130 interrupted.
 
             Example:
               suanpan bench --case lone --for 2s
@@ -43,7 +44,7 @@ struct BenchCommand: AsyncParsableCommand {
     @Option(in: 1...100, help: .advanced("Leader kills of the case failover (usually 10).")) var kills: Int?
     @Option(help: "Clearing shards (usually 6). Repeat the option to run each case with each number.")
     var shards: [Int] = []
-    @Option(help: "The same seed gives the same payments (usually 1).") var seed: UInt64?
+    @Option(help: "The seed of the random payments, as in 'suanpan load' (usually 1).") var seed: UInt64?
     @Option(
         in: 10_000...10_000_000_000, help: .advanced("Stored payments of the cases growth, billion and old-payments."))
     var payments: Int?
@@ -78,7 +79,9 @@ struct BenchCommand: AsyncParsableCommand {
         }
         let old = try compare.map { try RunFile(path: $0) }
         let version = commit ?? Suanpan.commit
-        var benchmark = try Benchmark(in: dir, commit: version, log: Terminal.note)
+        var benchmark = try Benchmark(in: dir, commit: version, log: Terminal.noteWithoutWaiting)
+        let lock = try benchmark.lock(scenarios.map(\.name) + storage.map(\.name))
+        defer { lock.release() }
         benchmark.isVerbose = verbose
         Build.warnIfDebug()
         Terminal.note("\(version), \(Host.machine)")
@@ -98,10 +101,10 @@ struct BenchCommand: AsyncParsableCommand {
         var file = RunFile(runs: [])
         var code = Int32?.none
         for scenario in scenarios {
-            Terminal.note("\(scenario.name): \(scenario.about)")
+            Terminal.noteWithoutWaiting("\(scenario.name): \(scenario.about)")
             do {
                 let run = try await benchmark.run(scenario)
-                Terminal.note("  \(BenchText.line(run))")
+                Terminal.noteWithoutWaiting("  \(BenchText.line(run))")
                 file.runs.append(run)
             } catch  where Task.isShuttingDownGracefully {
                 Terminal.note("interrupted in \(scenario.name), which does not count; its cluster is gone")

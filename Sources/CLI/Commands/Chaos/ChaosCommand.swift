@@ -37,9 +37,11 @@ struct DrawOptions: ParsableArguments {
         help: "About how long the load runs. Default: 60s.")
     var duration: DurationOption?
     @Option(
-        in: 0...1_000_000,
-        help: "The offered load, in payments per second (TPS). Default: 5000, or what the scenario says.")
-    var rate: Int?
+        help: """
+            The offered load: payments per second (TPS), a share of the capacity as in 70%, or steps as in \
+            2000:30s,0:5s,70%. Default: 5000, or what the scenario says.
+            """, transform: { try RateCurve(reading: $0) })
+    var rate: RateCurve?
 
     /// Whether there is a flag that a file makes useless.
     var isForDrawing: Bool { seed != nil || profile != nil || duration != nil }

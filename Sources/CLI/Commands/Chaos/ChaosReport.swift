@@ -1,6 +1,7 @@
 import ArgumentParser
 import SuanpanCommandSupport
 import SuanpanExperiments
+import SuanpanFiles
 import SuanpanText
 
 /// Evaluates earlier measurements again, without a cluster.
@@ -9,7 +10,8 @@ struct ChaosReport: ParsableCommand {
         commandName: "report", abstract: "Evaluate an earlier run again, or compare two runs.",
         discussion: """
             A run is a directory of 'suanpan chaos run'. Name two runs to compare them. These may also be results of \
-            'suanpan plan' or 'suanpan bench --json'. No cluster is needed.
+            'suanpan plan' or 'suanpan bench --json', or the folders of 'chaos run --count', whose medians are \
+            compared. A comparison names every key in which the scenarios differ. No cluster is needed.
 
             Exit codes for one run: 0 valid, 1 failed, 2 unknown, 3 inconclusive.
 
@@ -25,17 +27,21 @@ struct ChaosReport: ParsableCommand {
 
     func run() throws {
         guard runs.count <= 2 else { throw Failure.usage("\(runs.count) runs: name one, or two to compare them") }
-        guard runs.count == 1 || output.isDefault else {
-            throw Failure.usage("a comparison has no verdict: leave out --json and --junit, or name one run")
+        guard runs.count == 1 || output.junit == nil else {
+            throw Failure.usage("a comparison has no verdict: leave out --junit, or name one run")
         }
         try OutputFile.requireWritable(out, flag: "out")
         try output.check()
-        let files = try runs.map { try RunFile(path: $0) }
-        if files.count == 2 {
-            let comparison = RunComparison(old: files[0], new: files[1])
-            Terminal.out(comparison.text)
+        let sides = try runs.map { try RunFile.series(at: $0) ?? [RunFile(path: $0)] }
+        if sides.count == 2 {
+            let comparison = RunComparison(old: sides[0], new: sides[1])
+            output.format.render(comparison.result, text: comparison.text)
             return try write(comparison.html)
         }
+        guard FileStore.names(runs[0]) == nil || FileStore.exists("\(runs[0])/run.json") else {
+            throw Failure.usage("\(runs[0]) has a series of runs: name one of them, or a second series to compare")
+        }
+        let files = sides[0]
         guard files[0].plan == nil else {
             throw Failure.usage("\(runs[0]) is a plan: 'suanpan plan --from \(runs[0].shellWord)' evaluates it")
         }

@@ -33,8 +33,9 @@ struct ChaosRunCommand: AsyncParsableCommand {
             sets a trap for each rule, and also runs on the cluster in --dir.
 
             Exit codes: 0 all valid, 1 any failed, 2 unknown (the audit was incomplete, or a command failed), 3 \
-            inconclusive (the machine did not carry the baseline, a written fault left no evidence, or your program \
-            missed a trap or wrote no journal), 130 interrupted.
+            inconclusive (the machine did not carry the baseline, the run stood still, somebody else injected a fault, \
+            a fault left no evidence or fell into a pause, or your program missed a trap or wrote no journal), 130 \
+            interrupted.
 
             Examples:
               suanpan chaos run --seed 7 --for 30s --dry-run > my-scenario.yaml
@@ -67,18 +68,22 @@ struct ChaosRunCommand: AsyncParsableCommand {
         let seed = draw.firstSeed
         let scenario = try await scenario(seed: seed)
         try scenario.requireMeasuredLimits()
+        if scenario.cluster != nil { try scenario.load.requirePossibleDebtor() }
         if dryRun {
             guard count == nil, output.isDefault else {
                 throw Failure.usage("--dry-run prints one scenario as YAML: leave out --count, --json and --junit")
             }
             return Terminal.out(scenario.yaml)
         }
+        try output.replaceEarlierResults()
         try await interruptible { try await run(scenario, seed: seed) }
     }
 
     private func run(_ scenario: Scenario, seed: UInt64) async throws {
         // This also refuses a series that cannot run.
-        var run = try await chaosRun(scenario, in: out) { Terminal.note($0) }
+        var run = try await chaosRun(scenario, in: out, log: Terminal.noteWithoutWaiting)
+        let lock = try RunLock(existing: run.takesCluster ? location.workspace : nil)
+        defer { lock.release() }
         Build.warnIfDebug()
         if let count {
             if let needs = try await run.requireRoom(forRuns: count, on: location.workspace) { Terminal.note(needs) }
@@ -178,10 +183,7 @@ struct ChaosRunCommand: AsyncParsableCommand {
             throw Failure.usage(
                 "\(file) is no built-in scenario, and cannot be read as a file: see 'suanpan chaos list --all'")
         }
-        if let rate = draw.rate {
-            scenario.load.rate = rate
-            scenario.load.percent = nil
-        }
+        if let rate = draw.rate { scenario.load.rate = rate }
         if let dir = location.dir, scenario.cluster != nil, !isElsewhere {
             guard location.workspace.hasCluster else { throw Failure.noCluster(workspace: location.workspace.root) }
             throw Failure.usage(

@@ -1,6 +1,8 @@
 import ArgumentParser
+import Glibc
 import SuanpanCommandSupport
 import SuanpanExperiments
+import SuanpanFiles
 
 /// Where the evaluation of a run goes.
 struct EvaluationOutput: ParsableArguments {
@@ -13,6 +15,31 @@ struct EvaluationOutput: ParsableArguments {
 
     /// Finds a file that cannot be written before the work begins.
     func check() throws(Failure) { try OutputFile.requireWritable(junit, flag: "junit") }
+
+    /// If this process is killed, CI must not find the results of an earlier one.
+    func replaceEarlierResults() throws {
+        if let junit, Self.isFile(junit) { try write(JUnit(Failure(.interrupted, "the run has not ended"))) }
+    }
+
+    /// False for a pipe or a terminal, which keep nothing.
+    private static func isFile(_ path: String) -> Bool {
+        var status = stat()
+        return stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFREG
+    }
+
+    /// Writes an error as the result of a chaos command with `--junit`. It reads the arguments itself, because they may
+    /// be what is wrong.
+    static func write(_ failure: Failure, forCommand arguments: [String]) {
+        let words = arguments.prefix { $0 != "--" }.flatMap {
+            $0.hasPrefix("--junit=") ? ["--junit", String($0.dropFirst("--junit=".count))] : [$0]
+        }
+        guard words.first == "chaos", !words.contains("--dry-run"),
+            let path = words.drop(while: { $0 != "--junit" }).dropFirst().first, !path.hasPrefix("-")
+        else { return }
+        // A slip such as `--junit scenario.yaml` must not cost the user a file.
+        if isFile(path), let text = FileStore.read(path), !text.isEmpty, !text.contains("<testsuite") { return }
+        try? OutputFile.write(JUnit(failure).xml, to: path)
+    }
 
     func write(_ results: JUnit) throws {
         if let junit { try OutputFile.write(results.xml, to: junit) }

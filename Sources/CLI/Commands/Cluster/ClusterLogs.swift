@@ -50,7 +50,7 @@ struct ClusterLogs: AsyncParsableCommand {
         }
         if text.isEmpty, lines > 0, logs.silent.isEmpty { Terminal.note("the nodes have logged nothing") }
         if !follow, !nodes.isEmpty, logs.silent.count == nodes.count { throw ExitCode.failure }
-        while follow {
+        while follow, !Terminal.isReaderGone {
             guard (try? await Task.sleep(for: .milliseconds(100))) != nil else {
                 throw ExitCode(ExitStatus.interrupted)
             }

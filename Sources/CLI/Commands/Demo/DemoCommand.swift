@@ -40,6 +40,8 @@ struct DemoCommand: AsyncParsableCommand {
                     + "kills it, raise the limit, or give a lower --rate")
         }
         let plan = DemoPlan(peak: rate, seconds: duration.seconds, cores: limits.cores)
+        let lock = try RunLock(new: [Workspace(path: dir)])
+        defer { lock.release() }
         try await interruptible {
             let display = DemoDisplay(title: "Suanpan demo: 3 nodes, the banks and the load share \(Host.cores)")
             defer { display.close() }

@@ -5,7 +5,7 @@ import SuanpanWorkload
 /// The demo's loads: the files of `cluster/scenarios/demo`, scaled to a peak and its duration.
 package struct DemoPlan: Sendable {
     private static let files = Scenario.builtIn(in: "demo")
-    package static let usual = DemoPlan(peak: files[1].load.rate!, seconds: files[1].load.seconds!)
+    package static let usual = DemoPlan(peak: Int(files[1].load.rate!.highest), seconds: files[1].load.seconds!)
     static let holdSeconds = 5
     private static let usualShare = 0.7
 
@@ -28,7 +28,7 @@ package struct DemoPlan: Sendable {
     /// The trial offers more if the share is lower, so that a machine that is fast enough keeps its peak.
     package var trial: Scenario {
         var trial = scaled(Self.files[0], inTime: false)
-        trial.load.rate = Int(Double(trial.load.rate!) * (Self.usualShare / share))
+        trial.load.rate = RateCurve(Int(trial.load.rate!.highest * (Self.usualShare / share)))
         return trial
     }
 
@@ -44,14 +44,14 @@ package struct DemoPlan: Sendable {
     package func hold(afterTrial reached: Double) -> Scenario? {
         guard reached >= Double(peak), fitted(toTrial: reached).peak < peak else { return nil }
         var hold = trial
-        hold.load.rate = peak
+        hold.load.rate = RateCurve(peak)
         hold.load.seconds = Double(Self.holdSeconds)
         return hold
     }
 
     private func scaled(_ file: Scenario, inTime: Bool = true) -> Scenario {
         var scenario = file
-        scenario.load.rate = max(file.load.rate! * peak / Self.usual.peak, 1)
+        scenario.load.rate = RateCurve(max(Int(file.load.rate!.highest) * peak / Self.usual.peak, 1))
         if inTime { scenario.resize(toSeconds: file.load.seconds! * seconds / Self.usual.seconds) }
         return scenario
     }

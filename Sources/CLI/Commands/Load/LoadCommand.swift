@@ -5,6 +5,7 @@ import SuanpanClearingModel
 import SuanpanClient
 import SuanpanCommandSupport
 import SuanpanExperiments
+import SuanpanFaults
 import SuanpanSimulatedBanks
 import SuanpanSupervisor
 import SuanpanTestAccounts
@@ -24,8 +25,8 @@ struct LoadCommand: AsyncParsableCommand {
 
             A test cluster on other machines runs no simulated banks. Unless you give --mix, the load plays them.
 
-            Exit codes: 0 done, 1 nothing was accepted, 3 inconclusive (the load generator was the bottleneck), \
-            130 interrupted.
+            Exit codes: 0 done, 1 nothing was accepted, 3 inconclusive (the load generator was the bottleneck, or \
+            stood still), 130 interrupted.
 
             Example:
               suanpan load --rate 1000 --for 2s
@@ -33,7 +34,8 @@ struct LoadCommand: AsyncParsableCommand {
     @OptionGroup var location: WorkspaceOptions
     @Option(
         help: """
-            Payments per second (TPS), steps as in 20000:30s,80000:30s, or max for the most in a closed loop.
+            Payments per second (TPS), steps as in 20000:30s,0:5s,80000:30s, or max for the most in a closed loop. \
+            0 is a pause, and the last rate lasts until the load ends.
             """)
     var rate = "10000"
     @Option(in: 1...Limits.maximumRecords, help: .advanced("The batch size: the most payments in one request."))
@@ -50,15 +52,20 @@ struct LoadCommand: AsyncParsableCommand {
         help: .advanced("The most requests in flight for each shard. Further payments queue, which counts as latency."))
     var perShard: Int?
     @Option(in: 1...1_000_000, help: .advanced("The same for each connection.")) var perConnection: Int?
-    @Option(help: "A warm-up that is not measured, as in 5s.") var warmUp: DurationOption?
+    @Option(help: "A warm-up at the first rate, as in 5s. It comes before the steps and --for, and is not measured.")
+    var warmUp: DurationOption?
+    @Option(
+        help: "The share of all payments that the largest bank pays, as in 60%. No cap changes. Default: about 23%.",
+        transform: { try share($0, in: 1...100) })
+    var largestDebtor: Double?
     @Option(
         help: .advanced(
             "Who is credited: mix, inside (on the debtor's shard) or across (on another one), over all participants."))
     var credits = LoadCredits.mixed
     @Option(
         name: .customLong("for"), in: DurationOption(argument: "1ms")!...DurationOption(argument: "2400h")!,
-        help: "How long, as in 5m.")
-    var duration = DurationOption(seconds: 30)
+        help: "How long, as in 5m. Default: until the steps end. A last rate without a time lasts 30s.")
+    var duration: DurationOption?
     @Option(
         help: """
             transfers (no authorisation) or clearing (realistic: most payments need authorisation). Default: \
@@ -73,7 +80,12 @@ struct LoadCommand: AsyncParsableCommand {
             """))
     var authorise = LoadAuthorisations.mixed
     @OptionGroup var resuming: PayerOptions
-    @Option(help: "The same seed gives the same payments.") var seed: UInt64 = 1
+    @Option(
+        help: """
+            The seed of the random payments. With --mix transfers, the same seed gives the same senders and amounts. \
+            With clearing it does not, because refunds and resumed payments depend on when outcomes arrive.
+            """)
+    var seed: UInt64 = 1
     @Option(help: "Write a journal to this file: a line of JSON for each payment.", completion: .file()) var journal:
         String?
     @Option(help: "Write a time series to this file: a line of CSV for each second.", completion: .file()) var series:
@@ -97,7 +109,10 @@ struct LoadCommand: AsyncParsableCommand {
             let reason = result.refusal ?? "'suanpan cluster status' shows what is wrong now"
             Terminal.note("\(unserved); \(reason)")
         }
+        if let lack = result.lackOfLiquidity { Terminal.note(lack) }
+        if let standstill = result.standstill { Terminal.note("inconclusive: \(standstill)") }
         if result.interrupted { throw ExitCode(ExitStatus.interrupted) }
+        if result.standstill != nil { throw ExitCode(ExitStatus.inconclusive) }
         if result.generatorLimited {
             Terminal.note(
                 "inconclusive: the load generator was the bottleneck, so the cluster's capacity may be higher")
@@ -112,9 +127,7 @@ struct LoadCommand: AsyncParsableCommand {
         let stop: @Sendable () -> Void = { stops.add(1, ordering: .relaxed) }
         var load = load
         load.stops = { stops.load(ordering: .relaxed) }
-        let intervals = Mutex<[LoadInterval]>([])
-        load.interval = { interval in intervals.withLock { $0.append(interval) } }
-        load.live = { Terminal.note($0) }
+        load.live = Terminal.noteWithoutWaiting
         let watch = Task { [excuses = load.excuses, workspace = location.workspace] in
             repeat {
                 excuses.update(stoppedBanks: (try? workspace.supervision())?.faults.stoppedBanks ?? [])
@@ -123,11 +136,10 @@ struct LoadCommand: AsyncParsableCommand {
         defer { watch.cancel() }
         let result = try await interruptible(
             { [load] in
-                Terminal.note(LoadInterval.heading)
+                Terminal.noteWithoutWaiting(LoadInterval.heading)
                 return try await withGracefulShutdownHandler(
                     operation: { try await LoadRunner.run(load) }, onGracefulShutdown: stop)
             }, again: stop)
-        if let series { try OutputFile.write(intervals.withLock { $0.csv }, to: series) }
         if let plant, let key = result.key {
             try OutputFile.write(key.csv, to: plant)
             let rest = key.complete < key.attempts ? "; of the others, a payment was not accepted" : ""
@@ -161,6 +173,8 @@ struct LoadCommand: AsyncParsableCommand {
         load.window = inFlight
         load.warmUpSeconds = warmUp?.seconds ?? 0
         load.journalPath = journal
+        load.seriesPath = series
+        try load.setLargestDebtor(largestDebtor)
         if load.mix == .clearing { try location.workspace.addVisitors(to: &load) }
         return load
     }
@@ -170,14 +184,26 @@ struct LoadCommand: AsyncParsableCommand {
         if inFlight != nil, !isMaximum {
             throw Failure.usage("--in-flight goes with --rate max: at a rate, payments leave when due")
         }
-        let seconds = duration.seconds
-        guard let plan = isMaximum ? .maximum(seconds: seconds) : LoadPlan(rate, seconds: seconds) else {
-            throw Failure.usage("--rate '\(rate)': give payments per second, max, or steps as in 20000:30s,80000:30s")
-        }
-        if let warmUp, warmUp.seconds >= plan.totalSeconds {
-            throw Failure.usage("--warm-up '\(warmUp)': give a time shorter than the load, as in 5s")
+        var load = Scenario.Load()
+        load.rate = isMaximum ? nil : try curve()
+        load.warmUp = warmUp?.seconds ?? 0
+        let written = (load.rate?.lastBegin ?? 0) + (load.rate?.steps.last?.seconds ?? 30)
+        let plan = load.plan(seconds: duration?.seconds ?? written)
+        if let all = load.rate?.steps.count, plan.steps.count < all {
+            Terminal.noteWithoutWaiting("--for ends the load in step \(plan.steps.count) of \(all)")
         }
         return plan
+    }
+
+    private func curve() throws(Failure) -> RateCurve {
+        func refusal(_ text: String) -> Failure { .usage("--rate '\(rate.shortened(to: 40))': \(text)") }
+        let curve: RateCurve
+        do { curve = try RateCurve(reading: rate) } catch { throw refusal("\(error)") }
+        if curve.hasPercentages {
+            throw refusal("a load does not measure the capacity: give payments per second, or use 'suanpan chaos run'")
+        }
+        guard curve != 0 else { throw refusal("nothing would be sent: give a rate above 0") }
+        return curve
     }
 
     /// Plays the banks of a cluster on other machines. Whoever chooses the mix may have other banks, which these would
@@ -186,7 +212,7 @@ struct LoadCommand: AsyncParsableCommand {
         let workspace = location.workspace
         guard load.mix == .clearing, workspace.admin.processes == nil else { return nil }
         guard mix == nil else {
-            Terminal.note("with --mix, the load plays no banks: 'suanpan simulate bank' does")
+            Terminal.noteWithoutWaiting("with --mix, the load plays no banks: 'suanpan simulate bank' does")
             return nil
         }
         var banks = BankConfiguration(
@@ -204,16 +230,19 @@ struct LoadCommand: AsyncParsableCommand {
         // Only the generated banks of a cluster that allows faults are played. Other banks may be real.
         let isTest = state.allowFaults && state.participants > 0
         if workspace.admin.processes == nil, state.hasBanks, isTest, workspace.certificates.canIssue {
-            Terminal.note("mix: clearing, with banks that this load simulates. They decline some payments")
+            Terminal.noteWithoutWaiting(
+                "mix: clearing, with banks that this load simulates. They decline some payments")
             return .clearing
         }
         guard state.hasBanks, let now = try workspace.supervision(), workspace.admin.processes != nil else {
-            Terminal.note("mix: transfers, without authorisation, because this cluster has no simulated banks")
+            Terminal.noteWithoutWaiting(
+                "mix: transfers, without authorisation, because this cluster has no simulated banks")
             return .transfers
         }
-        Terminal.note("mix: clearing, because this cluster has simulated banks. They decline some payments")
+        Terminal.noteWithoutWaiting(
+            "mix: clearing, because this cluster has simulated banks. They decline some payments")
         if now["banks"]?.isRunning != true {
-            Terminal.note(
+            Terminal.noteWithoutWaiting(
                 "these banks are stopped. Unless you run 'suanpan simulate bank', start them: "
                     + "suanpan cluster restart banks")
         }

@@ -94,7 +94,7 @@ struct OversightCheck: AsyncParsableCommand {
         var checkedUntil = Clocks.wall()
         var reportedUntil: WallTime?
         var reportDue = ContinuousClock.now
-        while true {
+        while !Terminal.isReaderGone {
             try await Task.sleep(for: .milliseconds(250))
             let present = FileStore.stamp("\(source.folder)/cursor")
             let reports = reportDue <= .now

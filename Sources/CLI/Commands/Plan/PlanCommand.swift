@@ -94,7 +94,7 @@ struct PlanCommand: AsyncParsableCommand {
         let (plan, failure) = try await interruptible {
             try await PlanStage.measure(
                 empty, running: existing, scratch: Workspace(path: "\(file).cluster"), budget: budget?.seconds ?? 300,
-                log: Terminal.note)
+                log: Terminal.noteWithoutWaiting)
         }
         if let failure, plan.trials.isEmpty { throw failure }
         try OutputFile.write(JSON.text(RunFile(plan: plan)), to: file)
@@ -113,6 +113,7 @@ struct PlanCommand: AsyncParsableCommand {
         let command = (["suanpan"] + CommandLine.arguments.dropFirst()).map(\.shellWord).joined(separator: " ")
         var record = PlanRecord(command: command, cluster: cluster, requirements: requirements)
         record.dirOption = existing?.dirOption
+        record.largestDebtor = existing == nil ? nil : requirements.largestDebtor
         record.mix = mix ?? record.mix
         record.conditions["commit"] = Suanpan.commit
         return record

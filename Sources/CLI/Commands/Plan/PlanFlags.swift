@@ -20,7 +20,10 @@ package struct PlanFlags: ParsableArguments {
     @Option(help: "The growth in a year. Default: 40%", transform: { try share($0, in: 0...300) })
     var growth: Double?
     @Option(
-        help: "The share of all payments that the largest debtor pays. Default: as in the measured load.",
+        help: """
+            The share of all payments that the largest debtor pays. With --dir, the trials send that. Default: as in \
+            the measured load.
+            """,
         transform: { try share($0, in: 1...100) })
     var largestDebtor: Double?
     @Option(
@@ -105,7 +108,8 @@ private func objective(_ text: String) throws -> (quantile: ServiceLevelObjectiv
     return (quantile, (seconds * 1_000).rounded(places: 3))
 }
 
-private func share(_ text: String, in range: ClosedRange<Double>) throws -> Double {
+/// Reads a percentage within a range, as a part from 0 to 1.
+func share(_ text: String, in range: ClosedRange<Double>) throws -> Double {
     guard text.hasSuffix("%"), let value = Double(text.dropLast()), range.contains(value) else {
         throw ValidationError("give \(Int(range.lowerBound))% to \(Int(range.upperBound))%")
     }

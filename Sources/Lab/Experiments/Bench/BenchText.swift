@@ -26,7 +26,8 @@ package enum BenchText {
             (run.faultFigures + run.caseFigures).compactMap { $0 }.map { [run.name, $0.name, $0.text($0.value)] }
         }
         let remarks = runs.flatMap { run in (Evaluation(run).reasons + notes(run)).map { "\(run.name): \($0)\n" } }
-        return (parts + [Table(rows: figures, right: [2]).text, remarks.joined().wrapped(columns: 80)])
+        let steps = runs.compactMap { run in run.load.steps.map { "\(run.name):\n\($0.text)" } }
+        return (parts + steps + [Table(rows: figures, right: [2]).text, remarks.joined().wrapped(columns: 80)])
             .filter { !$0.isEmpty }.joined(separator: "\n")
     }
 
@@ -62,7 +63,7 @@ package enum BenchText {
         if (1..<Benchmark.fullKills).contains(kills) {
             texts.append("only \(kills.counted("kill")): \(Benchmark.fullKills) are the standard")
         }
-        if let seconds = run.scenario.load.seconds, seconds < Benchmark.fullSeconds {
+        if let seconds = run.scenario.load.length, seconds < Benchmark.fullSeconds {
             texts.append("measured for \(seconds.short) s only: \(Int(Benchmark.fullSeconds)) s are the standard")
         }
         let percent = { (time: UInt64) in time * 100 / max(run.host.total, 1) }

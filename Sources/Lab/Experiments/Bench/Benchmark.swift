@@ -48,14 +48,20 @@ package struct Benchmark: Sendable {
         try FileSystem.of(root)?.check(root)
     }
 
+    /// Keeps other experiments away from the workspaces of these cases. Hold it while they run.
+    package func lock(_ names: [String]) throws -> RunLock { try RunLock(new: names.map(workspace)) }
+
+    func workspace(of name: String) -> Workspace { Workspace(path: "\(root)/\(name)") }
+
     /// Makes the cluster, measures, and audits. No process is left afterwards, even after an error. The files are kept
     /// only if safety is in doubt.
     package func run(_ scenario: Scenario) async throws -> RunRecord {
         try scenario.requireMeasuredLimits()
+        try scenario.load.requirePossibleDebtor()
         // Stored payments are on the old nodes and on the new ones, and in the journal of the subscribers.
         let payments = (scenario.load.payments ?? 0) + 2 * UInt64(scenario.load.stored ?? 0)
         try requireSpace(payments * Self.bytesPerPayment, for: scenario.name)
-        let workspace = Workspace(path: "\(root)/\(scenario.name)")
+        let workspace = workspace(of: scenario.name)
         let scenario = try await scenario.withMeasuredRate(in: workspace, log: log)
         let testbed = try await Testbed.start(for: scenario, in: workspace)
         do {
@@ -84,7 +90,7 @@ package struct Benchmark: Sendable {
         let first = try await measure(full, on: testbed, isLast: false)
         log("  \(first.nodes.count.counted("node")): \(Int(first.load.acceptedPerSecond)) TPS")
         let rate = max(1, Int(first.load.acceptedPerSecond * Self.lightPart))
-        light.load.rate = rate
+        light.load.rate = RateCurve(rate)
         light.load.seconds = nil
         light.load.warmUp = 0
         let steps = try await measure(light, on: testbed, isLast: false)
@@ -93,6 +99,8 @@ package struct Benchmark: Sendable {
         }
         var last = try await measure(full, on: testbed)
         last.load.generatorLimited = last.load.generatorLimited || first.load.generatorLimited
+        // The times of the earlier loads count from their own beginnings.
+        last.load.standstills = last.load.standstills ?? steps.load.standstills ?? first.load.standstills
         last.serviceFailures += Evaluation(steps).serviceFindings.filter { $0.verdict == .failed }.map(\.sentence)
         last.before = RunRecord.Before(
             nodes: first.nodes.count, acceptedPerSecond: first.load.acceptedPerSecond,
@@ -108,7 +116,7 @@ package struct Benchmark: Sendable {
         // A subscriber must miss nothing when its replica moves.
         experiment.checksBooks = scenario.changesNodes && scenario.subscribers != nil
         // A fault that lasts until the end is a condition of the case. Its recovery time is not measured.
-        experiment.heals = scenario.plannedEnd < scenario.load.seconds ?? .infinity
+        experiment.heals = scenario.plannedEnd < scenario.load.length ?? .infinity || scenario.steps.isEmpty
         // Writing the journal would take CPU time from the measurement.
         experiment.configure = { $0.journalKept = scenario.load.expectedPayments }
         experiment.progress = { progress in
@@ -146,11 +154,13 @@ extension Scenario {
         }
     }
 
-    /// Stretches or shrinks the measured time, and the times of the faults with it. A load without a time stays.
+    /// Stretches or shrinks the measured time, and the times of the rates and faults with it.
+    /// A load without a time stays.
     package mutating func resize(toSeconds seconds: Double) {
-        guard let usual = load.seconds else { return }
+        guard let usual = load.length else { return }
         let scaled = { (time: Double) in (time * seconds / usual).rounded(places: 3) }
         load.seconds = seconds
+        load.rate = load.rate?.stretched(by: seconds / usual)
         load.steady = scaled(load.steady)
         load.warmUp = min(load.warmUp, seconds / 4)
         for index in steps.indices {
@@ -178,8 +188,9 @@ extension Scenario {
 extension Scenario.Load {
     /// An estimate. It determines how much memory the journal reserves.
     fileprivate var expectedPayments: Int {
-        let rate = rate ?? (inFlight == 1 ? 5_000 : batch > 1 ? 1_200_000 : 700_000)
-        let expected = payments.map { Double($0) } ?? Double(rate) * (warmUp + (seconds ?? Benchmark.fullSeconds))
+        let maximum: Double = inFlight == 1 ? 5_000 : batch > 1 ? 1_200_000 : 700_000
+        let steps = plan(seconds: length ?? Benchmark.fullSeconds).steps
+        let expected = payments.map { Double($0) } ?? steps.reduce(0) { $0 + ($1.rate ?? maximum) * $1.seconds }
         return Int(min(expected, 50_000_000))
     }
 }

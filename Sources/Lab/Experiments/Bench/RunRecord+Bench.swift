@@ -57,10 +57,10 @@ extension RunRecord {
         ]
     }
 
-    /// How the cluster reacted to a sudden change of the rate.
+    /// How the cluster reacted to a sudden rise of the rate.
     private var stepFigures: [RunFigure?] {
-        guard scenario.load.from != nil else { return [] }
-        let step = scenario.load.steady
+        guard rate.steps.count == 2, rate.steps[1].rate > rate.steps[0].rate else { return [] }
+        let step = rate.lastBegin
         let after = tenths.filter { $0.end > step }
         let calm = after.split { $0.p99Ms >= 20 || $0.accepted == 0 }.first { $0.count >= 10 }?.first
         let recovery = calm.map { max(0, $0.end - $0.seconds - step) } ?? .infinity

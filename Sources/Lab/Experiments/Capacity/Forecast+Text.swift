@@ -31,6 +31,12 @@ extension Forecast {
             "This cluster \(verb) the peak of \(Readable.whole(peak)) TPS with \(loss).",
             "It has \(record.cluster.nodes.counted("node")) on \(machines). \(curve.text)",
         ]
+        if let share = record.largestDebtor {
+            lines.append("The largest debtor made \(share.percent) of the payments.")
+        }
+        if curve.trials.contains(where: { curve.slo.miss(in: $0) == ServiceLevelObjective.manyRejected }) {
+            lines.append("Trials missed because many payments were rejected, as for lack of liquidity: see the caps.")
+        }
         let lower = curve.trials.filter { $0.rate <= peak }
         let misses = lower.count { !curve.slo.isMet(in: $0) }
         if curve.best?.rate ?? 0 >= peak, misses > 0 {

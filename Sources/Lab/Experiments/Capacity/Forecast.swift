@@ -89,6 +89,8 @@ package struct Forecast: Sendable {
             let isRefuted = atPeak.count > 1 && !atPeak.contains(where: curve.slo.isMet)
             return isRefuted || !isLossTried || !isDebtorTried ? nil : true
         }
+        // The cluster may carry the peak with a smaller debtor than the trials had.
+        if record.largestDebtor ?? 0 > requirements.largestDebtor ?? 0 { return nil }
         if survival == .machine, curve.loss == .city, record.cluster.machines > record.cluster.cities { return nil }
         return !curve.isLowerBound && curve.end?.rate ?? .infinity <= peak ? false : nil
     }
@@ -109,7 +111,9 @@ package struct Forecast: Sendable {
     }
 
     /// Whether a shard of the trials had at least the share of the largest debtor.
-    var isDebtorTried: Bool { requirements.largestDebtor ?? 0 <= askedCurve.best?.shares.max() ?? 1 }
+    var isDebtorTried: Bool {
+        requirements.largestDebtor ?? 0 <= max(record.largestDebtor ?? 0, askedCurve.best?.shares.max() ?? 1)
+    }
 
     /// Whether the advice is for the running cluster, which can gain nodes, but neither shards nor replicas.
     func keepsCluster(for advice: Advice) -> Bool {

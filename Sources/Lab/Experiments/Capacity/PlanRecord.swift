@@ -16,6 +16,8 @@ package struct PlanRecord: Codable, Hashable, Sendable {
     /// Whether the nodes ran on other machines than the load. Otherwise they all shared one disk.
     package var isElsewhere = false
     package var mix = LoadMix.clearing
+    /// The share of all payments that the largest debtor has paid in the curves. `nil` = as usual.
+    package var largestDebtor: Double?
     /// The requirements when the run began.
     package var requirements: PlanRequirements
 
@@ -77,6 +79,7 @@ package struct PlanRecord: Codable, Hashable, Sendable {
     var allConditions: [String: String] {
         let own = [
             "nodes": "\(cluster.nodes)", "shards": cluster.shardsText, "mix": mix.rawValue,
+            "largest debtor": largestDebtor?.percent ?? "usual",
             "SLO": "\(requirements.slo.name), \(requirements.slo.errors.percent) errors",
         ]
         return conditions.merging(own) { $1 }

@@ -34,6 +34,8 @@ package final class PlanStage: TrialCluster {
     package static func measure(
         _ record: PlanRecord, running: Workspace?, scratch: Workspace, budget: Double, log: @escaping Testbed.Log
     ) async throws -> (record: PlanRecord, failure: (any Error)?) {
+        let lock = try RunLock(existing: running, new: [scratch])
+        defer { lock.release() }
         var (result, failure) = try await measureNodes(record, in: running ?? scratch, budget: budget, log: log)
         guard failure == nil, record.requirements.httpsShare > 0 else { return (result, failure) }
         log("measuring a gateway on this machine, with single and bulk requests")
@@ -76,7 +78,11 @@ package final class PlanStage: TrialCluster {
         self.workspace = workspace
         self.log = log
         scenario.load.mix = record.mix.rawValue
+        scenario.load.largestDebtor = record.largestDebtor
         guard record.dirOption == nil else {
+            // The user learns of a share that cannot be sent before anything has changed in the cluster.
+            var load = try await workspace.loadConfiguration(plan: .maximum(seconds: 1))
+            try scenario.load.configure(&load)
             testbed = try await Testbed.attach(to: workspace, log: log)
             let children = try await testbed.supervisor.children()
             earlierBanks = children.first { $0.isRunning && $0.name == Child.banks().name }?.child
@@ -132,11 +138,7 @@ package final class PlanStage: TrialCluster {
         if let largestBank {
             experiment.configure = { [usual = experiment.configure] load in
                 usual(&load)
-                var banks = load.population.banks
-                let others = banks.dropFirst().reduce(0) { $0 + $1.share }
-                for other in banks.indices.dropFirst() { banks[other].share *= (1 - largestBank) / others }
-                banks[0].share = largestBank
-                load.population.banks = banks.filter { $0.share > 0 }
+                load.population.setLargestBank(largestBank)
             }
         }
         let run = try await run(experiment)
@@ -152,7 +154,7 @@ package final class PlanStage: TrialCluster {
     /// - Parameter rate: `nil` = as many as the cluster takes.
     private func experiment(at rate: Double?, seconds: Double) async throws -> Experiment {
         var scenario = scenario
-        scenario.load.rate = rate.map { max(1, Int($0.rounded())) }
+        scenario.load.rate = rate.map { RateCurve(max(1, Int($0.rounded()))) }
         scenario.load.seconds = seconds
         scenario.load.warmUp = seconds / 6
         scenario.load.connections = 4 * testbed.topology.nodes.count
@@ -175,7 +177,14 @@ package final class PlanStage: TrialCluster {
         try await testbed.supervisor.requireChildren(during: "a trial")
         let acceptedShare = Double(max(run.accepted, 1)) / Double(max(run.accepted + run.rejected, 1))
         payments += Double(run.warmUpAccepted + run.accepted) / acceptedShare
-        return run
+        if let lack = run.load.lackOfLiquidity { log(lack) }
+        guard let disturbance = run.disturbance else { return run }
+        // The fault may have changed which nodes are lost, so no later trial could be compared with the earlier ones.
+        guard run.foreignFaults == nil else {
+            throw Failure(.experiment, "\(disturbance.texts.joined(separator: "; ")). Measure again, undisturbed")
+        }
+        log("the trial is repeated, because \(disturbance.texts[0])")
+        return try await self.run(experiment)
     }
 
     /// Reads what the payments so far take in the sorted runs, which hold the records below each shard's horizon.

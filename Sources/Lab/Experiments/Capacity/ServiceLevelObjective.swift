@@ -32,8 +32,10 @@ package struct ServiceLevelObjective: Codable, Hashable, Sendable {
         let isGrowing = 60 * trial.backlogGrowth > trial.rate * milliseconds / 1_000
         if isGrowing, trial.served < 0.99 * trial.rate { return "backlog grows" }
         // Rejections are quick, so they would make the cluster look fast.
-        return trial.unintended > 0.05 ? "many rejected" : nil
+        return trial.unintended > 0.05 ? Self.manyRejected : nil
     }
+
+    static let manyRejected = "many rejected"
 
     func isMet(in trial: Trial) -> Bool { miss(in: trial) == nil }
 }

@@ -87,7 +87,7 @@ extension Trial {
     /// - Parameter alive: the replicas of each shard that were alive, the leader first. It begins with shard 1.
     package init(_ run: RunRecord, loss: Loss, alive: [[NodeID]]) {
         let load = run.load
-        self.init(loss: loss, rate: Double(run.rate))
+        self.init(loss: loss, rate: run.rate.highest)
         served = load.servedPerSecond
         latencies = [.p50: load.p50Ms, .p90: load.p90Ms, .p99: load.p99Ms, .p999: load.p999Ms, .p9999: load.p9999Ms]
         availability = load.availability

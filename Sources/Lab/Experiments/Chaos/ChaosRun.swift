@@ -78,13 +78,16 @@ package struct ChaosRun: Sendable {
         remark = fitted.remark
     }
 
+    /// Whether the run takes the cluster of the user's workspace. Then the caller holds its `RunLock`.
+    package var takesCluster: Bool { scenario.cluster == nil }
+
     private var journal: String { "\(directory)/journal.jsonl" }
 
     /// Returns a sentence with what so many runs need of disks and memory; `nil` = it depends on the capacity.
     ///
     /// - Throws: an error if they cannot fit.
     package func requireRoom(forRuns count: Int, on existing: Workspace) async throws -> String? {
-        guard scenario.load.rate != nil, scenario.load.percent == nil else { return nil }
+        guard scenario.load.rate?.hasPercentages == false else { return nil }
         var budget = try await RunBudget(scenario, in: directory, existing: existing)
         budget.series = (count, keeps.contains(.valid))
         return try budget.require()
@@ -109,6 +112,8 @@ package struct ChaosRun: Sendable {
         // This removes only an empty directory.
         defer { rmdir(directory) }
         let own = Workspace(path: "\(directory)/cluster")
+        let lock = try RunLock(new: takesCluster ? [] : [own])
+        defer { lock.release() }
         let log = log
         if let remark { log(remark) }
         let place = scenario.cluster == nil ? existing : own

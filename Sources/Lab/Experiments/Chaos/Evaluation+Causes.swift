@@ -37,7 +37,7 @@ extension Evaluation {
         /// The failover is in the row of this event's fault. `nil` = no fault had touched the shard.
         let event: Event?
         /// From the fault until the payers got the first decision of a successor. Infinity = they got none, and
-        /// `nil` = the load has had no payment for this shard, or was cut off before.
+        /// `nil` = the load has had no payment for this shard, has paused or stood still meanwhile, or was cut off.
         let milliseconds: Double?
         /// The mean time between two payments of the shard. A successor may be ready so much sooner than it is seen.
         let resolutionMs: Double?
@@ -87,13 +87,19 @@ extension Evaluation {
         }
 
         var failovers: [Failover] {
-            (run.leaderships ?? []).compactMap { term in
+            let still = (run.load.standstills ?? []).map { $0.lowerBound..<$0.upperBound }
+            let blind = run.scenario.load.pauses + still
+            let curve = run.rate.timed
+            return (run.leaderships ?? []).compactMap { term in
                 let payments = run.acceptedByShard.dropFirst(Int(term.shard.rawValue)).first ?? 0
+                let rate = curve.count == 1 ? nil : curve.first { $0.time.contains(term.lastSeen) }?.rate
+                let sparseness = rate.map { $0 > 0 ? run.load.offeredRate / $0 : 1 } ?? 1
                 // The load sends once a millisecond.
-                let resolution = payments == 0 ? nil : max(0.001, run.load.seconds / Double(payments))
+                let resolution = payments == 0 ? nil : max(0.001, sparseness * run.load.seconds / Double(payments))
                 let usualWait = max(run.outageResolution, 3 * (resolution ?? .infinity))
                 guard let (event, begin) = loss(of: term, usualWait: usualWait) else { return nil }
-                let end = resolution == nil ? nil : term.succeededAt ?? (run.isCutOff ? nil : .infinity)
+                var end = resolution == nil ? nil : term.succeededAt ?? (run.isCutOff ? nil : .infinity)
+                if blind.contains(where: { $0.lowerBound < end ?? 0 && begin < $0.upperBound }) { end = nil }
                 return Failover(
                     shard: term.shard, event: event,
                     milliseconds: end.map { (max(0, $0 - begin) * 1_000).rounded(places: 1) },

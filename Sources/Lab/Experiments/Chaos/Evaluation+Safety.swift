@@ -60,13 +60,13 @@ extension Evaluation {
                 texts.append("\(other) of \(repeats.sent.grouped) old ids did not get their first answer again")
             }
             guard !run.isCutOff else { return texts.map { Finding(.failed, $0) } }
-            if run.faults.isEmpty, run.accepted == 0, !run.scenario.load.isIdle {
+            if run.faults.isEmpty, run.accepted == 0, !run.scenario.load.isIdle, run.disturbance == nil {
                 texts.append("no payment was accepted")
             }
             // Closed books say more, and do not depend on the speed of the machine.
-            guard run.books == nil, run.lastingOutage == nil, run.unchecked?.contains(.books) != true else {
-                return texts.map { Finding(.failed, $0) }
-            }
+            guard run.books == nil, run.lastingOutage == nil, run.unchecked?.contains(.books) != true,
+                run.disturbance == nil
+            else { return texts.map { Finding(.failed, $0) } }
             if let feeds = run.feeds, feeds.lines < run.load.acceptedInTime {
                 texts.append(
                     "the subscribers received only \(feeds.lines) notifications: each payment needs at least one")

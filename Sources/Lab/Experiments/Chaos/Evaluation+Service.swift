@@ -8,7 +8,7 @@ extension Evaluation {
     /// Judges what payers and payees felt: outages, availability, latency, and the delay of credits.
     ///
     /// A limit in the scenario's `expect` holds for the whole run, and replaces the usual limit for the same figure.
-    /// The usual limits hold only while a shard has its quorum, and not for a load that is meant to be too high.
+    /// The usual limits hold only while a shard has its quorum, and not while the load is meant to be too high.
     /// For HTTPS, they leave out `RunRecord.httpsExcuses`.
     struct Service {
         /// The usual limits: of an outage and of the p99 in seconds, and of the availability in percent.
@@ -22,26 +22,45 @@ extension Evaluation {
         let rows: [Row]
         let stops: [Stop]
         let steady: SteadyState
+        private var overloads: [RunRecord.Span<ShardID>] { run.overloads }
 
         var findings: [Finding] {
             if run.isCutOff { return [Finding(.unknown, run.lowDisk ?? "the run was interrupted")] }
             // Nobody knows which fault the cluster has had then, or for how long.
             if run.hasFailedCommand { return [Finding(.unknown, "a command of the scenario has failed")] }
-            if run.loads.isEmpty { return Finding.merged(doubts) }
+            let disturbed = (run.disturbance?.texts ?? []).map { Finding(.inconclusive, $0) }
+            if run.loads.isEmpty { return Finding.merged(disturbed + doubts) }
             let times = longOutages + rows.flatMap(slowRecovery) + run.loads.flatMap(highLatency)
             let availability = run.loads.flatMap(lowAvailability)
             let missed = Finding.merged(
                 availability + collapse + times + lateCredits + run.serviceFailures.map { Finding(.failed, $0) })
-            guard let flaw = baselineFlaw else { return Finding.merged(missed + doubts) }
-            // The reader still learns which limits were missed, although the machine may be the reason.
-            let text = "this machine did not carry the baseline: \(flaw)"
-            return ([text] + missed.map(\.sentence)).map { Finding(.inconclusive, $0) }
+            // The reader still learns which limits were missed, although the cluster may not be the reason.
+            let listed = missed.filter { $0.verdict != .valid }.map { Finding(.inconclusive, $0.sentence) }
+            if let flaw = baselineFlaw {
+                return [Finding(.inconclusive, "this machine did not carry the baseline: \(flaw)")] + disturbed + listed
+            }
+            guard !disturbed.isEmpty else { return Finding.merged(missed + doubts) }
+            let earlier = Finding.merged(undisturbed.longOutages.filter { $0.verdict == .failed })
+            return earlier + disturbed + listed.filter { !earlier.map(\.sentence).contains($0.text) }
+        }
+
+        /// The same with only those outages, and parts of outages, that came before the run's first disturbance.
+        private var undisturbed: Service {
+            guard let end = run.disturbance?.begin else { return self }
+            let earlier = stops.filter { $0.outage.begin < end }.map { stop in
+                var outage = stop.outage
+                if outage.end > end { (outage.end, outage.isOver) = (end, true) }
+                return Stop(outage: outage, event: stop.event, others: stop.others)
+            }
+            return Service(run: run, rows: rows, stops: earlier, steady: steady)
         }
 
         private var baselineFlaw: String? {
-            if let flaw = run.baselineFlaw { return "\(flaw). Try a rate of \(run.lowerRate.grouped) TPS" }
+            // A disturbance is reason enough for a bad baseline.
+            if run.disturbance?.begin ?? .infinity < run.steady { return nil }
+            if let flaw = run.baselineFlaw { return "\(flaw). Try a rate of \(run.lowerRate.summary)" }
             guard let backlog = run.https?.backlog, let rate = run.scenario.gateways?.rate, backlog > 10 + rate,
-                !run.isMeantToOverload
+                !run.isBaselineOverloaded
             else { return nil }
             return "\(backlog.counted("payment")) waiting over HTTPS. Try a lower 'rate' in 'gateways'"
         }
@@ -50,25 +69,28 @@ extension Evaluation {
         private var collapse: [Finding] {
             guard run.scenario.forbidsCollapse else { return [] }
             let tenths = run.tenths.filter { !$0.isWarmUp && $0.end <= run.load.seconds + 0.05 }
-            let until = run.scenario.load.until
-            func wanted(_ span: LoadInterval) -> Double {
-                let rate = span.end > until ?? .infinity ? run.rate / 4 : run.rate
-                return Double(min(rate, run.scenario.load.capacity ?? .max)) / 2
-            }
+            let load = run.scenario.load
+            let curve = run.rate.timed
+            var steps = curve[...]
             var texts: [String] = []
-            let spans = tenths.indices.compactMap { first -> LoadInterval? in
-                let last = tenths[first...].firstIndex { $0.end - tenths[first].end + tenths[first].seconds >= 3 }
-                return last.map { LoadInterval(joining: Array(tenths[first...$0]), number: 0) }
+            // Every 3 s have to serve half of their lowest rate, or of the capacity.
+            let spans = tenths.indices.compactMap { first -> (end: Double, served: Double, wanted: Double)? in
+                let begin = tenths[first].end - tenths[first].seconds
+                guard let last = tenths[first...].firstIndex(where: { $0.end - begin >= 3 }) else { return nil }
+                let span = LoadInterval(joining: Array(tenths[first...last]), number: 0)
+                steps = steps.drop { $0.time.upperBound <= begin }
+                let lowest = steps.prefix { $0.time.lowerBound < span.end }.map(\.rate).min() ?? 0
+                return (span.end, span.servedPerSecond, min(lowest, Double(load.capacity ?? .max)) / 2)
             }
-            let low = spans.filter { $0.servedPerSecond < wanted($0) }
-            if let worst = low.min(by: { $0.servedPerSecond < $1.servedPerSecond }) {
+            if let worst = spans.filter({ $0.served < $0.wanted }).min(by: { $0.served < $1.served }) {
                 texts.append(
-                    "only \(Int(worst.servedPerSecond).grouped) TPS were served in the 3 s before "
-                        + "\(Fixed(worst.end, 1)) s; the limit is \(Int(wanted(worst)).grouped)")
+                    "only \(Int(worst.served).grouped) TPS were served in the 3 s before "
+                        + "\(Fixed(worst.end, 1)) s; the limit is \(Int(worst.wanted).grouped)")
             }
             let failed = run.load.availability.unserved.filter { [.unknown, .bankTimeout].contains($0.key) }
             if let causes = Availability(unserved: failed).causes { texts.append("payments failed: \(causes)") }
-            let healed = max(run.faults.compactMap(\.end).max() ?? 0, until ?? 0)
+            let surge = curve.last { load.isMeantTooHigh($0.rate) && $0.rate > curve[curve.count - 1].rate }
+            let healed = max(run.faults.compactMap(\.end).max() ?? 0, surge?.time.upperBound ?? 0)
             let p99 = tenths.filter { $0.end > healed + 5 && $0.end <= healed + 6 }.map(\.p99Ms).median ?? 0
             if p99 >= 1_000, run.unlimited != .builtIn {
                 texts.append("5 s after the last healing, p99 was \(Fixed(p99 / 1_000)) s; the limit is 1 s")
@@ -108,7 +130,7 @@ extension Evaluation {
             return PayeeWaits.Kind.allCases.compactMap { kind in
                 guard
                     let (shard, seconds) = run.longestWait(
-                        for: kind, without: expected == nil ? run.withoutQuorum : []),
+                        for: kind, without: expected == nil ? run.withoutQuorum + overloads : []),
                     seconds > limit
                 else { return nil }
                 let what = kind == .credits ? "credits from shard \(shard) waited" : "shard \(shard) closed no window"
@@ -156,7 +178,7 @@ extension Evaluation {
         }
 
         var worstOutage: Outage? {
-            judged.first { $0.verdict == .failed && $0.stop.outage.shard != .https }?.stop.outage
+            undisturbed.judged.first { $0.verdict == .failed && $0.stop.outage.shard != .https }?.stop.outage
         }
 
         /// For each row, and for the outages without one: the worst outage of a shard, and that of HTTPS.
@@ -200,28 +222,50 @@ extension Evaluation {
                     ? Finding(.valid, "did not reach the program", fault: row.number)
                     : Finding(verdict, "left no evidence", fault: row.number)
             }
-            let text = "the load generator was the bottleneck. Try a rate of \(run.lowerRate.grouped) TPS"
+            let text = "the load generator was the bottleneck. Try a rate of \(run.lowerRate.summary)"
             let kills = run.faults.flatMap { kill in
                 run.untested(by: kill).map { Finding(verdict, $0, fault: kill.number) }
             }
             let early = run.lowDisk.map { [Finding(.inconclusive, $0)] } ?? []
-            return early + faults + kills + (run.load.generatorLimited ? [Finding(.inconclusive, text)] : [])
+            let generator = run.load.generatorLimited ? [Finding(.inconclusive, text)] : []
+            let liquidity = run.load.lackOfLiquidity.map { [Finding(.valid, $0)] } ?? []
+            return early + faults + faultsInPauses + kills + generator + liquidity
+        }
+
+        private var faultsInPauses: [Finding] {
+            let pauses = run.scenario.load.pauses
+            return run.faults.filter { fault in
+                // A step ends a moment later than planned, and it takes another moment to heal it.
+                let planned = run.scenario.steps.first { $0.number == fault.number }?.seconds ?? 0
+                let end = min(fault.end ?? .infinity, planned > 0 ? fault.begin + planned : .infinity) - 0.2
+                return fault.failure == nil && pauses.contains { $0.contains(fault.begin) && end <= $0.upperBound }
+            }.map { Finding(.inconclusive, "fell into a pause of the load, so no payment met it", fault: $0.number) }
         }
 
         private func usual(_ limit: Double) -> Double? { run.isMeantToOverload ? nil : limit }
         private func usualTime(_ limit: Double) -> Double? { run.unlimited == nil ? usual(limit) : nil }
 
-        private var quorumNote: String { run.withoutQuorum.isEmpty ? "" : " with a quorum" }
+        private var quorumNote: String {
+            overloads.isEmpty ? run.withoutQuorum.isEmpty ? "" : " with a quorum" : " without excuse"
+        }
 
         private func unexcusedSeconds(_ outage: Outage) -> Double {
-            let excuses = outage.shard == .https ? run.httpsExcuses : run.withoutQuorum.filter { $0.of == outage.shard }
+            let excuses =
+                outage.shard == .https
+                ? run.httpsExcuses : run.withoutQuorum.filter { $0.of == outage.shard } + overloads
             return excuses.secondsOutside(from: outage.begin, to: outage.end).rounded(places: 4)
         }
     }
 }
 
 extension RunRecord {
-    var isMeantToOverload: Bool { scenario.load.isOverload || scenario.load.rate == nil }
+    /// Whether the whole load is meant to be too high.
+    var isMeantToOverload: Bool {
+        scenario.load.rate?.steps.allSatisfy { scenario.load.isMeantTooHigh($0.rate) } ?? true
+    }
+    var isBaselineOverloaded: Bool { isMeantToOverload || overloads.contains { $0.begin < steady } }
+    /// The highest rate of the baseline, in TPS.
+    private var baselineRate: Double { rate.timed.prefix { $0.time.lowerBound < max(steady, 0.1) }.map(\.rate).max()! }
 
     private var baseline: [LoadInterval] {
         tenths.filter { $0.end <= min(steady, load.seconds > 0 ? load.seconds : .infinity) + 0.05 }
@@ -230,21 +274,24 @@ extension RunRecord {
     /// What shows that the load was too high even without a fault; `nil` = nothing does, or it is meant to be.
     var baselineFlaw: String? {
         let whole = LoadInterval(joining: baseline, number: 0)
-        guard !isMeantToOverload, whole.offered > 0 else { return nil }
+        guard !isBaselineOverloaded, whole.offered > 0 else { return nil }
         if whole.unserved * 100 > whole.offered { return "\(whole.unserved.counted("payment")) not served" }
         // A pause fills the queues for a moment. Only too much load keeps them from emptying. Banks take 0.1 s or so,
         // and an authorised payment crosses the distance between cities four times.
         let backlog = baseline.suffix(10).map(\.inFlight).min() ?? 0
         let usualSeconds = 0.3 + 4 * Double(scenario.cluster?.latency ?? 0) / 1_000
-        if Double(backlog) > 10 + usualSeconds * Double(scenario.load.from ?? rate) {
+        if Double(backlog) > 10 + usualSeconds * baselineRate {
             return "\(backlog.counted("payment")) waiting"
         }
         return whole.accepted == 0 ? "no payment accepted" : nil
     }
 
-    /// A rate that this machine is likely to carry: 60% of what it served in the baseline.
-    var lowerRate: Int {
-        let served = Double(LoadInterval(joining: baseline, number: 0).served) / (baseline.last?.end ?? 1)
-        return (0.6 * (served > 0 ? min(served, Double(rate)) : Double(rate))).roughRate
+    /// A rate that this machine is likely to carry: 60% of what it served in the baseline. Later steps keep their
+    /// proportions.
+    var lowerRate: RateCurve {
+        let whole = LoadInterval(joining: baseline, number: 0)
+        let served = Double(whole.served) / (baseline.last?.end ?? 1)
+        let usual = rate.steps.count == 1 ? rate.highest : Double(whole.offered) / (baseline.last?.end ?? 1)
+        return rate.withRates { Double((0.6 * (served > 0 ? $0.rate * min(served / usual, 1) : $0.rate)).roughRate) }
     }
 }

@@ -1,3 +1,4 @@
+import SuanpanClearingModel
 import SuanpanText
 import SuanpanWorkload
 
@@ -9,7 +10,7 @@ extension Evaluation {
         struct Recovery: Sendable {
             /// The indices of the intervals in `RunRecord.tenths`.
             let tenths: Range<Int>
-            /// `nil` = no second was steady until the load ended.
+            /// Without the pauses of the load. `nil` = no second was steady until the load ended.
             let seconds: Double?
         }
 
@@ -19,11 +20,13 @@ extension Evaluation {
         private let begins: [Int]
         /// The median latency of the baseline.
         private let usualMs: Double?
+        private let pauses: [RunRecord.Span<ShardID>]
 
         init(_ run: RunRecord) {
             let tenths = run.tenths
             self.tenths = tenths
             usualMs = tenths.prefix { $0.end <= run.steady }.map(\.p50Ms).filter { $0 > 0 }.median
+            pauses = run.pauses
             hasLoad = !run.scenario.load.isIdle
             // The 95% of a steady second do not show every outage: one of 24 shards has less than 5% of the payments.
             let outages = run.outages.filter { $0.milliseconds > run.lateLimitMs }
@@ -36,12 +39,13 @@ extension Evaluation {
         func recovery(after moment: Double) -> Recovery {
             let first = tenths.firstIndex { $0.end > moment } ?? tenths.count
             let steady = begins.first { tenths[$0].end > moment }
+            // If the load ends in a pause, nobody has waited since its beginning.
+            let end = tenths.last?.end ?? 0
+            let lastPause = pauses.first { $0.begin <= end && end <= $0.end }?.begin
+            let begin = steady.map { $0 == 0 ? 0 : tenths[$0 - 1].end } ?? lastPause
             return Recovery(
                 tenths: first..<(steady ?? tenths.count),
-                seconds: steady.map { position in
-                    let begin = position == 0 ? 0 : tenths[position - 1].end
-                    return max(0, begin - moment).rounded(places: 3)
-                })
+                seconds: begin.map { pauses.secondsOutside(from: moment, to: $0).rounded(places: 3) })
         }
 
         /// The median latency of a time, divided by that of the baseline. `nil` for a time under two seconds.

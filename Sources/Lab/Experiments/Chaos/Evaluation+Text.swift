@@ -59,10 +59,8 @@ extension Evaluation {
             }
         }
         let heading = Self.lines(title, width: 79).joined(separator: "\n") + "\n"
-        return [heading, trapTable, faultTable, overlap.map { "\($0)\n" }, Table(rows: facts).text].compactMap { $0 }
-            .joined(
-                separator: "\n"
-            ).wrapped(columns: 80)
+        let tables = [heading, trapTable, faultTable, overlap.map { "\($0)\n" }, run.load.steps?.text]
+        return (tables + [Table(rows: facts).text]).compactMap { $0 }.joined(separator: "\n").wrapped(columns: 80)
     }
 
     /// What was tested.
@@ -76,7 +74,8 @@ extension Evaluation {
         if let seed = run.seed, !run.name.hasPrefix("seed-\(seed)-") { parts.append("seed \(seed)") }
         let before = first.count == last.count ? "" : "\(first.count) to "
         parts.append("\(before)\(last.count.counted("node"))\(spread), \(run.shards.counted("shard"))")
-        parts.append(run.scenario.load.isIdle ? "\(seconds) s" : "\(run.rate.grouped) TPS for \(seconds) s")
+        parts.append(run.scenario.load.isIdle ? "\(seconds) s" : "\(run.rate.summary) for \(seconds) s")
+        if let share = run.scenario.load.largestDebtor { parts.append("largest debtor \(share.percent)") }
         return parts.joined(separator: " · ")
     }
 
@@ -139,7 +138,10 @@ extension Evaluation {
         }
         if run.isMeantToOverload {
             texts.append("only 'expect' judges a load that is meant to be too high")
-        } else if !shards.isEmpty {
+        } else if !run.overloads.isEmpty {
+            texts.append("only 'expect' judges the steps above the capacity, and the 5 s after each")
+        }
+        if !run.isMeantToOverload, !shards.isEmpty {
             texts.append("only 'expect' judges the time in which faults left \(shards.named) no quorum")
         }
         if let excuse = run.loads.first(where: \.isHTTPS)?.excuse, !excuse.isEmpty {
@@ -190,7 +192,10 @@ extension Evaluation {
         let useless = keepsAll ? [] : rows.filter { !$0.isInjected }.map { "\($0.number)" }
         // A run without any fault would test nothing either.
         let isSome = !useless.isEmpty && useless.count < rows.count
-        let isTooFast = service == .inconclusive && (run.load.generatorLimited || run.baselineFlaw != nil)
+        // A long curve does not fit a command line that people read.
+        let isTooFast =
+            service == .inconclusive && (run.load.generatorLimited || run.baselineFlaw != nil) && run.disturbance == nil
+            && run.rate.steps.count <= 12
         return "suanpan chaos run \("\(directory)/scenario.yaml".shellWord)"
             + (isSome ? " --without \(useless.joined(separator: ","))" : "")
             + (isTooFast ? " --rate \(run.lowerRate)" : "") + (run.unlimited == nil ? "" : " --unlimited")

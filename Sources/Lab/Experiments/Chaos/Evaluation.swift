@@ -92,6 +92,11 @@ extension Evaluation {
         let sent, accepted, rejected, refused, unknown: UInt64
         let lost, duplicated: UInt64?
         let faults: [Fault]
+        /// `nil` = the load had only one rate.
+        let steps: [StepFigures]?
+        /// `nil` = there were none.
+        let standstills: [ClosedRange<Double>]?
+        let foreignFaults: [RunRecord.ForeignFault]?
         let gateways: GatewayCheck?
         let mainPath: BookCheck
     }
@@ -118,7 +123,8 @@ extension Evaluation {
             directory: directory,
             seed: run.seed, sent: run.load.sent,
             accepted: run.accepted, rejected: run.rejected, refused: run.refused, unknown: run.unknown,
-            lost: run.lost, duplicated: run.audit?.duplicated, faults: faults, gateways: run.gateways,
+            lost: run.lost, duplicated: run.audit?.duplicated, faults: faults, steps: run.load.steps,
+            standstills: run.load.standstills, foreignFaults: run.foreignFaults, gateways: run.gateways,
             mainPath: run.mainPath)
     }
 }

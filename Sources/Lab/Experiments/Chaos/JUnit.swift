@@ -10,6 +10,9 @@ package struct JUnit: Sendable {
 
     package init() {}
 
+    /// The results of a command that has ended with an error.
+    package init(_ error: any Error) { add(error, named: "chaos") }
+
     package var xml: String {
         let all: Markup = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites>\n\(suites)</testsuites>\n"
         return all.html

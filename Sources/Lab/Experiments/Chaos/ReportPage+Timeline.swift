@@ -14,11 +14,10 @@ extension ReportPage {
         init(_ runs: [RunRecord]) {
             let tenths = runs.flatMap(\.tenths)
             let due = Double(tenths.map(\.offered).max() ?? 0) * 10
-            let accepted = Double(tenths.map(\.accepted).max() ?? 0) * 10
+            let served = Double(tenths.map(\.served).max() ?? 0) * 10
             length = runs.map { ReportPage.length(of: $0) }.max() ?? 0
-            // After an outage, many payments are accepted at once. The chart cuts such a peak, or the rest would be
-            // flat.
-            payments = .linear(to: max(due * 1.05, min(accepted, 2 * due)))
+            // After an outage, many payments are served at once. The chart cuts such a peak, or the rest would be flat.
+            payments = .linear(to: max(due * 1.05, min(served, 2 * due)))
             latencies = .logarithmic(for: tenths.flatMap { [$0.p50Ms, $0.p99Ms] } + runs.map(\.lateLimitMs))
         }
     }
@@ -33,6 +32,14 @@ extension ReportPage {
                 + [service(run, axis), shards(run, axis), axis.labels])
     }
 
+    /// The figures of the steps of a curve.
+    static func steps(_ run: RunRecord) -> Markup {
+        guard let steps = run.load.steps else { return "" }
+        let table = Page.table([StepFigures].columns, steps.rows.map { $0.map { "\($0)" } })
+        let note = "A payment counts for the step in which it was due. \(steps.selection ?? "")"
+        return "<h2>Steps of the load</h2>\n<p class='soft'>\(note)</p>\n\(table)"
+    }
+
     /// Throughput, latency, and the states of the nodes.
     static func charts(_ run: RunRecord, _ frame: Frame, _ axis: Axis) -> [Markup] {
         guard !run.scenario.load.isIdle else { return [nodes(run, axis)] }
@@ -41,7 +48,7 @@ extension ReportPage {
             Series(name, look, run.tenths.map { Series.Point($0.end - 0.05, value($0)) })
         }
         let rates = [
-            series("accepted", .area) { Double($0.accepted) * 10 },
+            series("served", .area) { Double($0.served) * 10 },
             series("offered", .thin) { Double($0.offered) * 10 },
         ]
         let times = [

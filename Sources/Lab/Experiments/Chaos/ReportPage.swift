@@ -6,6 +6,7 @@ import SuanpanReports
 ///     summary     the verdicts, the command that repeats the run, and the main figures
 ///     program     the mistakes of the user's program, if the run had one
 ///     timeline    payments, latency, nodes and shards on one time axis, with the faults
+///     steps       the service in each step of the load, if its rate changes
 ///     faults      a row for each fault. It opens, and shows the seconds around the fault
 ///     outages     a dot for each failover and each outage, by kind of fault
 ///     checks      what was checked, how often, and what was not tested
@@ -15,7 +16,7 @@ package enum ReportPage {
 
     package static func html(_ run: RunRecord, _ evaluation: Evaluation) -> String {
         let title = "\(evaluation.verdict.rawValue): \(run.name)"
-        let top: Markup = "\(summary(run, evaluation))\(program(evaluation))\(timeline(run))"
+        let top: Markup = "\(summary(run, evaluation))\(program(evaluation))\(timeline(run))\(steps(run))"
         let bottom: Markup = "\(outages([(run.name, evaluation)]))\(checks(run))"
         let rest = room - Page(title: title, body: "\(top)\(bottom)").html.utf8.count
         let middle = faults(run, evaluation, room: rest)

@@ -86,7 +86,9 @@ package struct RunBudget: Sendable {
         let shorter = largest(below: length(at: rate), least: 10) { fits(rate: rate, length: $0) }.map {
             scenario.seed == nil ? "if the load and its faults end after \($0) s" : "with --for \($0)s"
         }
-        let remedies = [lower.map { "with --rate \($0)" }, shorter].compactMap { $0 }.joined(separator: ", or ")
+        let isCurve = scenario.load.rate?.steps.count ?? 1 > 1
+        let slower = lower.map { isCurve ? "with \(Int(Double($0) / rate * 100))% of each rate" : "with --rate \($0)" }
+        let remedies = [slower, shorter].compactMap { $0 }.joined(separator: ", or ")
         throw .configuration(
             "\(subject) about \(lack.size.bytes) of \(lack.what), but only \(lack.free.bytes) are free\n"
                 + (remedies.isEmpty
@@ -99,25 +101,28 @@ package struct RunBudget: Sendable {
         needs(rate: rate, length: length).allSatisfy { $0.size <= 0.97 * $0.free }
     }
 
-    private var rate: Double { scenario.load.rate.map { Double($0) } ?? capacity ?? 0 }
+    /// The highest rate of the load, in TPS.
+    private var rate: Double { scenario.load.rate?.highest ?? capacity ?? 0 }
 
     /// The seconds that the scenario asks for.
     private func length(at rate: Double) -> Double {
         let counted = Double(scenario.load.payments ?? 0) / max(min(rate, capacity ?? rate), 1)
-        return max(scenario.load.seconds ?? 0, scenario.plannedEnd, counted)
+        return max(scenario.load.length ?? 0, scenario.plannedEnd, counted)
     }
 
     /// The needs of each disk, and then that of the memory.
+    ///
+    /// - Parameter rate: the highest one. The other steps of the load keep their proportions.
     private func needs(rate: Double, length: Double) -> [(what: String, size: Double, free: Double)] {
         // A fault that follows another one also waits for its nodes to catch up.
         let isChained = scenario.steps.contains { if case .after = $0.begins { true } else { false } }
         let faults = min(length, scenario.plannedEnd) * (isChained ? 1.25 : 1)
         var load = scenario.load
-        // A plan needs a rate, and the nodes write a little even without one.
-        load.rate = max(Int(rate), 1)
-        load.payments = nil
-        load.seconds = max(length, faults) + (scenario.traps?.seconds ?? 0) + Self.recovery
-        var steps = load.plan(isOpen: false).steps.map { (rate: $0.rate ?? 0, seconds: $0.seconds) }
+        let (curve, factor) = self.rate > 0 && load.rate != nil ? (load.rate!, rate / self.rate) : (1, rate)
+        load.rate = curve
+        let seconds = max(length, faults) + (scenario.traps?.seconds ?? 0) + Self.recovery
+        // The nodes write a little even without a load.
+        var steps = load.plan(seconds: seconds).steps.map { (rate: max(factor * $0.rate!, 1), seconds: $0.seconds) }
         // Stored payments come in large batches, so their writes have little padding.
         if let stored = load.stored { steps.append((1e5, Double(stored) / 1e5)) }
         func sum(_ perSecond: (Double) -> Double) -> Double { steps.reduce(0) { $0 + perSecond($1.rate) * $1.seconds } }

@@ -83,7 +83,8 @@ extension RunRecord {
             default: return nil
             }
         }
-        return ofFaults + withoutQuorum.map { Span(of: .https, value: Self.lostQuorum, begin: $0.begin, end: $0.end) }
+        return ofFaults + overloads
+            + withoutQuorum.map { Span(of: .https, value: Self.lostQuorum, begin: $0.begin, end: $0.end) }
     }
 
     /// When the first gateway is back from these faults; `nil` = they have spared one.

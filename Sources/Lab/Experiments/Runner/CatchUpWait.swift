@@ -17,7 +17,11 @@ package struct CatchUpWait: Sendable {
     }
 
     /// Takes the state of the nodes that are awaited. Returns whether the time is up.
-    package mutating func isOver(_ awaited: [NodeID], in status: ClusterStatus, at time: Double) -> Bool {
+    ///
+    /// - Parameter resumed: when the run's last standstill has ended. The time begins again then.
+    package mutating func isOver(
+        _ awaited: [NodeID], in status: ClusterStatus, at time: Double, resumed: Double = 0
+    ) -> Bool {
         let nodes = status.nodes.filter { awaited.contains($0.id) }
         // At first a node falls further behind, while it starts and gets its snapshots. Only a new lowest value is a
         // gain, so that the wait ends for a node that merely keeps its distance.
@@ -29,6 +33,6 @@ package struct CatchUpWait: Sendable {
             if pairs.contains(where: { $0 ?? .max < $1 ?? 0 }) { gainedAt = time }
             lowest[node.id] = pairs.map { [$0, $1].compactMap { $0 }.min() }
         }
-        return time - gainedAt > timeout
+        return time - max(gainedAt, resumed) > timeout
     }
 }

@@ -83,7 +83,7 @@ package struct Experiment: Sendable {
     ///
     /// - Throws: an error if the experiment cannot run. What it finds out about the cluster is in the record.
     package func run() async throws -> RunRecord {
-        precondition(scenario.load.percent == nil, "a rate in percent needs `Scenario.withMeasuredRate` first")
+        precondition(scenario.load.rate?.hasPercentages != true, "percentages need `Scenario.withMeasuredRate` first")
         try await check()
         let parties = try Parties(scenario, testbed, program: program, keepsBooks: checksBooks && testbed.isOwn)
         let checks = Checks(log: log)
@@ -186,8 +186,6 @@ extension Scenario {
                 "'\(name)' has a rate of 0, so only your program would pay: name it, as in 'suanpan chaos run "
                     + "integration -- ./payer'")
         }
-        guard load.payments == nil, load.from == nil else {
-            throw .usage("a load with a rate of 0 has no 'payments' and no 'from': leave them out")
-        }
+        guard load.payments == nil else { throw .usage("a load with a rate of 0 has no 'payments': leave it out") }
     }
 }

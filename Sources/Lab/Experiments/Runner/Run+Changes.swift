@@ -50,7 +50,7 @@ extension Run {
             try await experiment.progress(.missed(changes[position].record))
             try await giveUp(number, "fault \(number) was refused")
         case (_, .failure(let error))?: try await fail(position, "did not finish: \(error)")
-        case nil where clock.now - clock.seconds(at: max(state.advanced, clock.start)) > Self.stall:
+        case nil where clock.now - max(clock.seconds(at: max(state.advanced, clock.start)), clock.resumed) > Self.stall:
             await changes[position].cancel()
             let why = state.progress?.text ?? "the directory does not reply"
             try await fail(position, "made no progress for \(Int(Self.stall)) s: \(why)")

@@ -31,7 +31,7 @@ extension Run {
 
     private var hasDoneItsPlan: Bool {
         let wanted = experiment.scenario.load
-        return timeline.isOver && clock.now - timeline.origin >= wanted.seconds ?? wanted.steady
+        return timeline.isOver && clock.now - timeline.origin >= length ?? wanted.steady
             && load.accepted >= wanted.payments ?? 0
     }
 

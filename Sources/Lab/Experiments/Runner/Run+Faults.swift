@@ -98,7 +98,7 @@ extension Run {
         if fault.downtimes != nil, fault.end == nil {
             if faults[position].record.end != nil {
                 try await experiment.progress(.ended(faults[position].record))
-            } else if sample.time > faults[position].plannedEnd + Self.timeout {
+            } else if sample.time > max(faults[position].plannedEnd, clock.resumed) + Self.timeout {
                 try await giveUp(fault.number, "a node of fault \(fault.number) was not started again in time")
             }
             return
@@ -117,7 +117,7 @@ extension Run {
         guard let since = fault.end ?? (isRestart ? fault.begin : nil), sample.time > since else { return }
         let isBack = fault.end == nil ? false : try await isBack(faults[position], sample.status)
         var wait = faults[position].wait ?? CatchUpWait(from: since, timeout: limit)
-        let isLate = wait.isOver(fault.nodes, in: sample.status, at: sample.time)
+        let isLate = wait.isOver(fault.nodes, in: sample.status, at: sample.time, resumed: clock.resumed)
         // The wait for a restart to end is another one than the wait for its nodes afterwards.
         if fault.end != nil { faults[position].wait = wait }
         guard isBack || isLate else { return }

@@ -32,6 +32,7 @@ extension Run {
         experiment.log("ending the load")
         experiment.spare?.release(keeping: 0.5)
         for change in changes { await change.cancel() }
+        try await healOthers()
         if experiment.heals { await heal() }
         for position in faults.indices where !experiment.heals && faults[position].record.end == nil {
             await collectEvidence(position)
@@ -39,6 +40,7 @@ extension Run {
         try await meter.end(into: &record)
         if record.scenario.subscribers?.areReading == true { record.feeds = try parties.feeds.figures() }
         let result = try await load.finish()
+        try await healOthers()
         if record.lastingOutage == nil, !record.isCutOff { record.windows = try await parties.windows() }
         // After an interruption, nobody has waited for these nodes.
         let children = try await supervisor.children()
@@ -51,6 +53,8 @@ extension Run {
 
         var run = recordSoFar
         run.load = result
+        // A load with a rate of 0 has not looked.
+        if run.scenario.load.isIdle, !clock.standstills.isEmpty { run.load.standstills = clock.standstills }
         // The load knows only the processes that ran when it started.
         run.load.cpuMicrosPerTransaction = run.perPayment(run.sum(\.cpu.total)) / 1_000
         run.warmUpAccepted = load.warmUp.reduce(0) { $0 + $1.accepted }
@@ -102,13 +106,13 @@ extension Run {
         defer { client.close() }
         var open = payments
         // Some payments may still wait for their banks.
-        let deadline = clock.now + 15
+        let begin = clock.now
         try await waitUntil(every: .milliseconds(500), for: .seconds(15)) {
             // A shard that is unavailable must not hide what the others know.
             let shards = Dictionary(grouping: open) { testbed.topology.slots.route($0) }
             open = []
             for ids in shards.values {
-                guard clock.now < deadline, !Task.isShuttingDownGracefully,
+                guard clock.now < max(begin, clock.resumed) + 15, !Task.isShuttingDownGracefully,
                     let decisions = try? await client.query(ids, within: .seconds(3))
                 else {
                     open += ids

@@ -20,6 +20,7 @@ final class Run {
         let begin: Double
         /// What each shard had accepted by then, by its number.
         let accepted: [UInt64]
+        let offered: UInt64
         var wait: CatchUpWait
         var hasBecomeHealthy = false
         var isOver = false
@@ -27,6 +28,12 @@ final class Run {
         /// The shards that have accepted payments before, and none since the beginning of this time.
         func silentShards(_ acceptedNow: [UInt64]) -> [ShardID] {
             accepted.indices.filter { accepted[$0] > 0 && accepted[$0] == acceptedNow[$0] }.map { ShardID(UInt16($0)) }
+        }
+
+        /// Whether so much was offered since then that ten payments should have come to this shard. At a low rate, a
+        /// shard may be silent merely because nobody pays there.
+        func hasHadPayments(_ shard: ShardID, offeredNow: UInt64) -> Bool {
+            Double(offeredNow - offered) * Double(accepted[Int(shard.rawValue)]) >= 10 * Double(accepted.reduce(0, +))
         }
     }
 
@@ -49,6 +56,11 @@ final class Run {
     /// When the meter has last read the nodes that are leaving.
     var metered = -Double.infinity
     var logs: [(node: NodeID, lines: NodeLogs)] = []
+    /// The number of the supervisor's last `Intervention` that the run knows.
+    var seenIntervention: Int
+    private let pauses: [Range<Double>]
+    /// See `Scenario.Load.length`.
+    let length: Double?
     private var hasBaseline = false
     private var recovery: Recovery?
     private var seenSample = 0.0
@@ -71,6 +83,9 @@ final class Run {
             scenario, nodes: nodes.map { .init(id: $0.id, city: $0.city) },
             shards: testbed.topology.shardCount)
         meter = RunMeter(testbed)
+        seenIntervention = testbed.seenIntervention
+        pauses = scenario.load.pauses
+        length = scenario.load.length
         sampler = ClusterSampler(try await testbed.status())
         if parties.program != nil { timeline.origin = .infinity }
         let load = try await Self.startLoad(experiment, parties)
@@ -95,7 +110,7 @@ final class Run {
         }
         let plan = scenario.load.plan(isOpen: experiment.heals && (!scenario.steps.isEmpty || scenario.traps != nil))
         var configuration = try await testbed.workspace.loadConfiguration(plan: plan, asBureau: true)
-        scenario.load.configure(&configuration)
+        try scenario.load.configure(&configuration)
         configuration.journalPath = experiment.journal
         configuration.apart = parties.failingBanks.first
         experiment.configure(&configuration)
@@ -127,7 +142,7 @@ final class Run {
             parties.feeds.begin()
             try await meter.begin()
             do {
-                try await waitUntil(every: .milliseconds(pause.tick), for: .seconds(Scenario.Load.endless), tick)
+                try await waitUntil(every: .milliseconds(pause.tick), for: .seconds(Int32.max), tick)
             } catch  where Task.isShuttingDownGracefully {
                 // The same signal may have ended the nodes. What was measured still counts.
             }
@@ -148,10 +163,10 @@ final class Run {
             return true
         }
         if !hasBaseline, clock.now >= scenario.load.steady { endBaseline() }
-        while let due = timeline.due(at: clock.now) {
+        while let due = timeline.due(at: timeOfSteps()) {
             switch due.action {
             case .begin: try await begin(due.step)
-            case .end where experiment.heals || due.time < scenario.load.seconds ?? 0: try await end(due.step.number)
+            case .end where experiment.heals || due.time < length ?? 0: try await end(due.step.number)
             case .end: timeline.end(due.step.number)
             }
         }
@@ -165,11 +180,11 @@ final class Run {
         let wanted = scenario.load
         if experiment.heals, !scenario.steps.isEmpty {
             guard timeline.isOver, try await hasRecovered() else { return false }
-        } else if wanted.seconds == nil, wanted.payments == nil {
+        } else if length == nil, wanted.payments == nil {
             return experiment.isOver == nil && hasBaseline && timeline.origin < .infinity
         }
         if record.lowDisk != nil { return true }
-        return clock.now - timeline.origin >= wanted.seconds ?? 0 && load.accepted >= wanted.payments ?? 0
+        return clock.now - timeline.origin >= length ?? 0 && load.accepted >= wanted.payments ?? 0
     }
 
     /// Starts the user's program when the faults at 0 are in place. The other faults wait for its first sign of life,
@@ -189,7 +204,7 @@ final class Run {
         hasBaseline = true
         load.setSection(nil)
         record.steady = min(record.steady, clock.now)
-        record.lateLimitMs = max(20, 2 * (load.tenths.map(\.p99Ms).median ?? 0))
+        record.lateLimitMs = max(20, 2 * (load.tenths.map(\.p99Ms).filter { $0 > 0 }.median ?? 0))
         load.setLateLimit(milliseconds: record.lateLimitMs)
     }
 
@@ -197,21 +212,25 @@ final class Run {
         while load.tenths.count >= reportedSeconds * 10 + 10 {
             let tenths = Array(load.tenths[(reportedSeconds * 10)...].prefix(10))
             reportedSeconds += 1
+            try watchOthers()
             // With faults, a node that ends is a finding. Without them, nothing is left to measure.
             if scenario.steps.isEmpty { try await supervisor.requireChildren(during: "'\(scenario.name)'") }
             let status = sampler.last.status
             let bytes = status.nodes.compactMap { $0.pid.flatMap(ProcessUse.of)?.residentBytes }.reduce(0, +)
             record.memory.append(.init(accepted: load.accepted, residentBytes: bytes))
             if scenario.load.isIdle { continue }
-            try await experiment.progress(.second(LoadInterval(joining: tenths, number: reportedSeconds), status))
+            // A standstill is only one of the tenths.
+            let number = clock.resumed > 0 ? Int(tenths[9].end.rounded()) : reportedSeconds
+            try await experiment.progress(.second(LoadInterval(joining: tenths, number: number), status))
         }
     }
 
     /// Finds out which nodes are back, and whether any node is left.
     private func watchNodes() async throws {
         let sample = sampler.last
-        guard sample.time > seenSample else {
-            if clock.now - seenSample > Self.timeout {
+        // During a standstill of the run, every node seems not to respond.
+        guard sample.time > max(seenSample, clock.resumed) else {
+            if clock.now - max(seenSample, clock.resumed) > Self.timeout {
                 record.lastingOutage = "\(testbed.workspace.root) cannot be read any more"
             }
             return
@@ -227,9 +246,10 @@ final class Run {
         try await watchChanges()
         updateExcuses()
         watchDisks()
-        if faults.allSatisfy(\.isOver), sample.status.nodes.allSatisfy({ $0.state == .stopped }) {
-            record.lastingOutage =
-                "all nodes have ended: see \(testbed.log(of: sample.status.nodes[0].id))"
+        if faults.allSatisfy(\.isOver), sample.status.nodes.allSatisfy({ $0.state == .stopped }),
+            try watchOthers().isEmpty, try await supervisor.children().allSatisfy({ $0.node == nil || !$0.isRunning })
+        {
+            record.lastingOutage = "all nodes have ended: see \(testbed.log(of: sample.status.nodes[0].id))"
         }
     }
 
@@ -240,25 +260,32 @@ final class Run {
     private func hasRecovered() async throws -> Bool {
         if recovery == nil { await heal() }
         let wait = CatchUpWait(from: clock.now, timeout: Self.timeout)
-        var state = recovery ?? Recovery(begin: clock.now, accepted: load.acceptedByShard, wait: wait)
+        var state =
+            recovery ?? Recovery(begin: clock.now, accepted: load.acceptedByShard, offered: load.offered, wait: wait)
         defer { recovery = state }
         guard !state.isOver else { return true }
-        let silent = state.silentShards(load.acceptedByShard)
+        if record.foreignFaults != nil { try await healOthers() }
         let sample = sampler.last
-        let seconds = clock.now - state.begin
+        let seconds = clock.now - max(state.begin, clock.resumed)
+        // In a pause of the load, only the nodes' status can show the recovery.
+        let isPaused = pauses.contains { $0.contains(clock.now) }
+        let silent = state.silentShards(load.acceptedByShard).filter {
+            !isPaused && (seconds <= Self.timeout || state.hasHadPayments($0, offeredNow: load.offered))
+        }
         let isHealthy = sample.time > state.begin && sample.status.isOperational
         state.hasBecomeHealthy = state.hasBecomeHealthy || isHealthy && silent.isEmpty && faults.allSatisfy(\.isOver)
         guard state.hasBecomeHealthy else {
-            let isLate = state.wait.isOver(sample.status.nodes.map(\.id), in: sample.status, at: clock.now)
+            let nodes = sample.status.nodes.map(\.id)
+            let isLate = state.wait.isOver(nodes, in: sample.status, at: clock.now, resumed: clock.resumed)
             if isLate || seconds > Self.timeout && !silent.isEmpty { noteOutage(silent) }
             return false
         }
         // An outage of HTTPS must not reach into the last second, which is to be the steady one.
         if seconds < 15, await parties.gateways?.isSteady == false { return false }
-        if scenario.load.isIdle { return true }
+        if scenario.load.isIdle || isPaused { return true }
         // A busy machine may never regain the steady state. But before a limit is missed, its time must have passed.
         let longestLimit = scenario.limits.values.compactMap(\.recovery).max() ?? 0
-        let second = load.tenths.suffix(10).filter { $0.end - $0.seconds >= state.begin }
+        let second = load.tenths.suffix(10).filter { $0.end - $0.seconds >= max(state.begin, clock.resumed) }
         state.isOver = seconds > max(15, longestLimit + 2) || second.isSteadySecond(limit: record.lateLimitMs)
         return state.isOver
     }

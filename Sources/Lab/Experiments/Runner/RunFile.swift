@@ -47,5 +47,15 @@ package struct RunFile: Codable, Sendable {
         plan?.forgetUnnamedMachine()
     }
 
+    /// The runs in a folder of `suanpan chaos run --count`. `nil` = the path is no such folder.
+    package static func series(at path: String) throws(Failure) -> [RunFile]? {
+        guard !FileStore.exists("\(path)/run.json") else { return nil }
+        let folders = (FileStore.names(path) ?? []).sorted().map { "\(path)/\($0)" }
+        let runs = try folders.filter { FileStore.exists("\($0)/run.json") }.map { folder throws(Failure) in
+            try RunFile(path: folder)
+        }
+        return runs.isEmpty ? nil : runs
+    }
+
     package var verdict: Verdict { .worst(of: runs.map { Evaluation($0).verdict } + (storage ?? []).map(\.verdict)) }
 }

@@ -11,6 +11,12 @@ import Synchronization
 struct RunClock: Sendable {
     let start = Clocks.monotonic()
     let wall = Clocks.wall()
+    private let instant = ContinuousClock.now
+
+    /// When this process has stood still so far.
+    var standstills: [ClosedRange<Double>] { Standstills.seconds(after: instant) }
+    /// When the last standstill has ended, or else 0. Every wait of the run begins again then.
+    var resumed: Double { standstills.last?.upperBound ?? 0 }
 
     var now: Double { seconds(at: Clocks.monotonic()) }
     func seconds(at time: MonotonicTime) -> Double { Double((time - start).nanoseconds) / 1e9 }
@@ -26,6 +32,7 @@ struct RunLoad {
         var clock: RunClock?
         var warmUp: [LoadInterval] = []
         var tenths: [LoadInterval] = []
+        var offered: UInt64 = 0
         var accepted: UInt64 = 0
         var acceptedByShard: [UInt64] = []
         var endedOutages: [Outage] = []
@@ -67,6 +74,7 @@ struct RunLoad {
                 var tenth = interval
                 tenth.end = (state.tenths.last?.end ?? 0) + interval.seconds
                 state.tenths.append(tenth)
+                state.offered += tenth.offered
                 state.accepted += tenth.accepted
             }
         }
@@ -138,6 +146,7 @@ struct RunLoad {
     var isSending: Bool { shared.state.withLock { $0.isSending } }
     var warmUp: [LoadInterval] { shared.state.withLock { $0.warmUp } }
     var tenths: [LoadInterval] { shared.state.withLock { $0.tenths } }
+    var offered: UInt64 { shared.state.withLock { $0.offered } }
     var accepted: UInt64 { shared.state.withLock { $0.accepted } }
     var acceptedByShard: [UInt64] { shared.state.withLock { $0.acceptedByShard } }
     var outages: [Outage] { shared.state.withLock { $0.endedOutages + $0.lastingOutages } }
@@ -156,29 +165,57 @@ extension Scenario.Load {
 
     /// - Parameter isOpen: whether something other than its own time ends the load.
     package func plan(isOpen: Bool) -> LoadPlan {
-        let end = isOpen || payments != nil ? Self.endless : seconds ?? Self.endless
-        let rate = rate.map { Double($0) }
-        let fall = min(until ?? end, end)
-        var steps = [LoadPlan.Step(rate: rate, seconds: warmUp + fall)]
-        if let from, fall > steady {
-            steps = [.init(rate: Double(from), seconds: warmUp + steady), .init(rate: rate, seconds: fall - steady)]
+        plan(seconds: isOpen || payments != nil ? max(Self.endless, 2 * (length ?? 0)) : length ?? Self.endless)
+    }
+
+    /// The warm-up, and so many seconds after it.
+    package func plan(seconds: Double) -> LoadPlan {
+        guard let rate else { return .maximum(seconds: warmUp + seconds) }
+        var steps = rate.timed.filter { $0.time.lowerBound < seconds }.map { rate, time in
+            LoadPlan.Step(
+                rate: rate, seconds: min(time.upperBound, seconds) - time.lowerBound, isOverload: isMeantTooHigh(rate))
         }
-        if fall < end { steps.append(.init(rate: rate.map { $0 / 4 }, seconds: end - fall)) }
+        steps[0].seconds += warmUp
         return LoadPlan(steps: steps)
     }
 
-    func configure(_ load: inout LoadConfiguration) {
+    /// The times of the pauses, in seconds from the end of the warm-up. A load with a rate of 0 has none.
+    var pauses: [Range<Double>] { isIdle ? [] : times { $0 == 0 } }
+
+    /// The times of the steps that are meant to be too high, each with the time for the recovery after it.
+    var overloads: [Range<Double>] {
+        times(where: isMeantTooHigh).map { $0.lowerBound..<$0.upperBound + LoadPlan.overloadRecovery }
+    }
+
+    /// Steps that follow one another have one time.
+    private func times(where isMeant: (_ rate: Double) -> Bool) -> [Range<Double>] {
+        (rate?.timed ?? []).filter { isMeant($0.rate) }.reduce(into: []) { times, step in
+            let earlier = times.last?.upperBound == step.time.lowerBound ? times.removeLast() : step.time
+            times.append(earlier.lowerBound..<step.time.upperBound)
+        }
+    }
+
+    /// Throws an error if the generated participants cannot have the `largestDebtor`.
+    package func requirePossibleDebtor() throws(Failure) {
+        guard let largestDebtor else { return }
+        var population = Population.generate(count: Testbed.participants)
+        try population.setLargestDebtor(
+            largestDebtor, mix: LoadMix(rawValue: mix)!, credits: LoadCredits(rawValue: credits)!,
+            authorisations: LoadAuthorisations(rawValue: authorise)!)
+    }
+
+    func configure(_ load: inout LoadConfiguration) throws(Failure) {
         // `ScenarioFile` takes no other words.
         load.mix = LoadMix(rawValue: mix)!
         load.credits = LoadCredits(rawValue: credits)!
         load.authorisations = LoadAuthorisations(rawValue: authorise)!
         load.warmUpSeconds = warmUp
-        load.isOverload = isOverload
         load.batch = batch
         load.connections = connections
         load.window = inFlight
         load.requestsPerConnection = perConnection
         load.requestsPerShard = perShard
         load.seed = seed
+        try load.setLargestDebtor(largestDebtor)
     }
 }

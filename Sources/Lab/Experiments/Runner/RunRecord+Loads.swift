@@ -1,3 +1,4 @@
+import SuanpanClearingModel
 import SuanpanWorkload
 
 struct ServiceFigures: Codable, Sendable {
@@ -17,16 +18,23 @@ extension RunRecord {
 
         /// What follows a figure in a sentence.
         var suffix: String { isHTTPS ? " over HTTPS" : "" }
-        var unexcusedSuffix: String { suffix + (excuse.isEmpty ? "" : isHTTPS ? " without excuse" : " with a quorum") }
+        var unexcusedSuffix: String {
+            suffix + (excuse.isEmpty ? "" : isHTTPS || excuse != lostQuorum ? " without excuse" : " with a quorum")
+        }
     }
 
     static let lostQuorum = "a lost quorum"
+
+    /// When the load was meant to be too high, with the time for the recovery. These times excuse every shard.
+    var overloads: [Span<ShardID>] { scenario.load.overloads.map { Span("an overload", during: $0) } }
+    var pauses: [Span<ShardID>] { scenario.load.pauses.map { Span("a pause", during: $0) } }
 
     var loads: [MeasuredLoad] {
         let main = MeasuredLoad(
             isHTTPS: false, whole: ServiceFigures(availability: load.availability, p99Ms: load.p99WaitMs),
             unexcused: ServiceFigures(availability: load.availabilityWithQuorum, p99Ms: load.p99WithQuorumMs),
-            excuse: withoutQuorum.isEmpty ? "" : Self.lostQuorum)
+            excuse: ((withoutQuorum.isEmpty ? [] : [Self.lostQuorum]) + overloads.prefix(1).map(\.value))
+                .joined(separator: " and "))
         let excuse = Set(httpsExcuses.map(\.value)).sorted().joined(separator: " and ")
         let other = https.map { MeasuredLoad(isHTTPS: true, whole: $0.whole, unexcused: $0.unexcused, excuse: excuse) }
         return [scenario.load.isIdle ? nil : main, other].compactMap { $0 }
@@ -39,4 +47,11 @@ extension RunRecord {
 
     /// The highest p99 of any load.
     var p99Ms: Double { loads.map(\.whole.p99Ms).max() ?? 0 }
+}
+
+extension RunRecord.Span<ShardID> {
+    /// A time that concerns all shards.
+    fileprivate init(_ value: String, during time: Range<Double>) {
+        self.init(of: .directory, value: value, begin: time.lowerBound, end: time.upperBound)
+    }
 }

@@ -185,6 +185,8 @@ package struct RunRecord: Codable, Sendable {
     /// Each tenth of a second of the measurement.
     package var tenths: [LoadInterval] = []
     package var faults: [Fault] = []
+    /// `nil` = nobody else has disturbed the cluster.
+    package var foreignFaults: [ForeignFault]?
     package var nodeSpans: [Span<NodeID>] = []
     package var leaderSpans: [Span<ShardID>] = []
     /// `nil` = not measured.
@@ -261,8 +263,8 @@ package struct RunRecord: Codable, Sendable {
     /// Whether the run ended early, because the user's command could not undo a fault. The cluster had no chance then.
     package var hasFailedUndo: Bool { faults.contains { $0.undoFailure != nil } }
     var hasFailedCommand: Bool { faults.contains { !$0.commandFailures.isEmpty } }
-    /// The offered load, in payments per second. A load without a rate offers what the cluster takes.
-    package var rate: Int { scenario.load.rate ?? Int(load.offeredRate) }
+    /// The offered load. A load without a rate offers what the cluster takes.
+    package var rate: RateCurve { scenario.load.rate ?? RateCurve(Int(load.offeredRate)) }
 }
 
 extension LoadInterval {

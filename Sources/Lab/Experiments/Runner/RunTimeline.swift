@@ -25,6 +25,8 @@ package struct RunTimeline: Sendable {
     package var origin = 0.0 {
         didSet { next = earliest }
     }
+    /// How much later than planned the steps begin that have a time.
+    package private(set) var delay = 0.0
     private let steps: [Scenario.Step]
     /// The position of each step, by its number.
     private let positions: [Int: Int]
@@ -69,7 +71,7 @@ package struct RunTimeline: Sendable {
     /// When a step begins; `nil` = not known yet.
     private func beginning(of step: Scenario.Step) -> Double? {
         switch step.begins {
-        case .at(let time): return time == 0 ? 0 : origin + time
+        case .at(let time): return time == 0 ? 0 : origin + time + delay
         case .after(let number):
             guard let position = positions[number], case .over(let time) = states[position] else { return nil }
             return time + step.wait
@@ -78,6 +80,19 @@ package struct RunTimeline: Sendable {
 
     private mutating func set(_ number: Int, _ state: State) {
         if let position = positions[number] { states[position] = state }
+    }
+
+    /// The run has stood still for so many seconds, until `end`. All that has not happened yet happens so much later.
+    package mutating func delay(by seconds: Double, until end: Double) {
+        func delayed(_ time: Double) -> Double { time < end ? min(time + seconds, end) : time }
+        delay += seconds
+        states = states.map { state in
+            switch state {
+            case .lasts(let since): .lasts(since: delayed(origin.isFinite ? max(since, origin) : since))
+            case .over(let time): .over(at: delayed(time))
+            case .waits, .ended: state
+            }
+        }
     }
 
     /// A step cannot begin yet.

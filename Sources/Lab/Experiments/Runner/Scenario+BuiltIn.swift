@@ -10,8 +10,8 @@ extension Scenario {
         let all = builtIn
         return [
             "leader-killed-under-load", "all-nodes-killed", "city-power-loss-at-peak", "city-partitioned",
-            "network-faults", "disk-faults", "disk-wiped", "clock-ahead", "bank-outage", "overload", "growth-at-peak",
-            "integration",
+            "network-faults", "disk-faults", "disk-wiped", "clock-ahead", "bank-outage", "overload", "busiest-night",
+            "growth-at-peak", "integration",
         ].compactMap { name in all.first { $0.name == name } }
     }
 

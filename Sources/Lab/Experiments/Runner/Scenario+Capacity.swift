@@ -6,17 +6,25 @@ import SuanpanWorkload
 import SuanpanWorkspace
 
 extension Scenario {
-    /// If the rate is a percentage, returns the scenario with that share of `measuredCapacity`.
+    /// If rates are percentages, returns the scenario with these shares of `measuredCapacity`.
     func withMeasuredRate(in workspace: Workspace, log: @escaping Testbed.Log) async throws -> Scenario {
-        guard let percent = load.percent else { return self }
-        log("measuring the capacity, because the rate is \(percent)% of it")
-        let capacity = try await measuredCapacity(in: workspace)
+        guard let curve = load.rate, curve.hasPercentages else { return self }
+        log("measuring the capacity, because the rate \(curve.steps.count == 1 ? "is \(curve)" : "has shares") of it")
+        let scenario = withCapacity(try await measuredCapacity(in: workspace))
+        log("    capacity \(scenario.load.capacity!.grouped) TPS, so the rate is \(scenario.load.rate!.summary)")
+        return scenario
+    }
+
+    /// The scenario with rates in place of its percentages of this capacity, in TPS.
+    package func withCapacity(_ capacity: Double) -> Scenario {
         var scenario = self
-        scenario.load.rate = (capacity * Double(percent) / 100).roughRate
-        scenario.load.percent = nil
         scenario.load.capacity = Int(capacity)
-        scenario.load.isOverload = load.isOverload || percent > 100
-        log("    capacity \(Readable.whole(capacity)) TPS, so the rate is \(scenario.load.rate!.grouped) TPS")
+        scenario.load.rate = load.rate?.withRates { step in
+            guard step.isPercentage else { return step.rate }
+            let exact = capacity * step.rate / 100
+            // Only a rate above the capacity is known as an overload afterwards.
+            return step.rate > 100 && Double(exact.roughRate) <= capacity ? exact.rounded(.up) : Double(exact.roughRate)
+        }
         return scenario
     }
 
@@ -40,6 +48,9 @@ extension Scenario {
         }
         await testbed.remove()
         if run.interrupted { throw Failure.interrupted }
+        if let disturbance = run.disturbance {
+            throw Failure(.experiment, "the capacity was not measured, because \(disturbance.texts[0]). Try it again")
+        }
         let capacity = run.load.servedPerSecond
         guard capacity >= 1 else {
             throw Failure(.experiment, "the cluster served no payment in the trial: give the load a 'rate' in TPS")
@@ -54,9 +65,6 @@ extension Scenario {
         trial.cluster?.program = nil
         trial.gateways = nil
         trial.load.rate = nil
-        trial.load.percent = nil
-        trial.load.from = nil
-        trial.load.until = nil
         // A shorter trial would end before the first checkpoints, which the run has to pay for.
         trial.load.warmUp = 2
         trial.load.seconds = 8

@@ -22,6 +22,8 @@ package struct Testbed: Sendable {
     private let owner: Task<Void, any Error>?
     /// Whether the nodes run on other machines.
     package private(set) var isElsewhere = false
+    /// The number of the supervisor's last `Intervention` before the cluster was taken.
+    private(set) var seenIntervention = 0
 
     package var workspace: Workspace { supervisor.workspace }
     /// A place for the journal of a load. It is removed with the cluster.
@@ -116,11 +118,12 @@ package struct Testbed: Sendable {
                 "process \(other) injects faults into this cluster now: wait until it has ended. "
                     + "'suanpan fault list' shows what it does")
         }
+        let seenIntervention = try workspace.supervision()?.interventions?.last?.number ?? 0
         for fault in try await supervisor.heal() { log("ended, because it was left behind: \(fault.text)") }
         try await cancelWhenGracefulShutdown { try await supervisor.awaitHealth() }
         return try Testbed(
             supervisor: supervisor, topology: Nodes(of: workspace).topology, owner: nil,
-            isElsewhere: workspace.admin.processes == nil)
+            isElsewhere: workspace.admin.processes == nil, seenIntervention: seenIntervention)
     }
 
     /// Stops and removes the testbed of an earlier run. Throws an error if the workspace has any other cluster.

@@ -1,0 +1,71 @@
+import Glibc
+import SuanpanClearingModel
+import SuanpanSupervisor
+import SuanpanText
+import SuanpanWorkspace
+
+extension RunRecord {
+    /// What another process has done to the cluster through its supervisor.
+    package struct ForeignFault: Codable, Hashable, Sendable {
+        package var time: Double
+        package var text: String
+        package init(time: Double, text: String) {
+            self.time = time
+            self.text = text
+        }
+    }
+
+    /// When something first happened for which the cluster is not to blame, and a sentence for each such thing.
+    /// `nil` = the run has never stood still, and nobody else has injected a fault.
+    var disturbance: (begin: Double, texts: [String])? {
+        let foreign = foreignFaults ?? []
+        guard let begin = ((load.standstills ?? []).map(\.lowerBound) + foreign.map(\.time)).min() else { return nil }
+        let named = foreign.prefix(5).map { "\($0.text) at \(Fixed($0.time, 1)) s" }
+        let more = foreign.count > named.count ? ["and \(foreign.count - named.count) more"] : []
+        let others = "somebody else has disturbed the cluster: \((named + more).joined(separator: "; "))"
+        return (begin, [load.standstill, foreign.isEmpty ? nil : others].compactMap { $0 })
+    }
+}
+
+/// Notices what happens to a run that its scenario does not have.
+extension Run {
+    /// The time, by which the steps are due. After a standstill, all steps come so much later. Otherwise those that
+    /// were due meanwhile would begin at once, and faults would overlap that the scenario keeps apart.
+    func timeOfSteps() -> Double {
+        let now = clock.now
+        let still = clock.standstills.reduce(0) { $0 + $1.upperBound - $1.lowerBound }
+        if still > timeline.delay { timeline.delay(by: still - timeline.delay, until: clock.resumed) }
+        return now
+    }
+
+    /// Notes the faults that others have injected since the last call. Returns the numbers of those that last.
+    @discardableResult
+    func watchOthers() throws -> [Int] {
+        guard let now = try testbed.workspace.supervision() else { return [] }
+        // A supervisor in another container knows this process by another id.
+        let own = Set([getpid()] + faults.compactMap(\.active.keeper))
+        for one in now.interventions ?? [] where one.number > seenIntervention {
+            seenIntervention = one.number
+            let time = clock.seconds(at: one.time)
+            // The user's command may call Suanpan to hit the nodes that its step names.
+            let isCommanded = faults.contains { fault in
+                fault.command != nil && fault.record.begin - 1 <= time && time <= fault.record.end ?? .infinity
+                    && Set(one.nodes).isSubset(of: fault.record.nodes)
+            }
+            guard !own.contains(one.caller), !isCommanded else { continue }
+            record.foreignFaults = (record.foreignFaults ?? []) + [.init(time: time.rounded(places: 3), text: one.text)]
+            experiment.log("    \(Int(time)) s: somebody else has disturbed the cluster: \(one.text)")
+        }
+        guard record.foreignFaults != nil else { return [] }
+        return now.faults.filter { !own.contains($0.keeper ?? 0) }.map(\.number)
+    }
+
+    /// Ends the faults of others. While they last, neither the recovery nor the books can be checked.
+    func healOthers() async throws {
+        guard case let numbers = try watchOthers(), !numbers.isEmpty, experiment.heals else { return }
+        // One of them may have ended by itself just now. The next call ends the rest.
+        for fault in (try? await supervisor.heal(numbers)) ?? [] {
+            experiment.log("    \(Int(clock.now)) s: ended, so that the cluster can be checked: \(fault.text)")
+        }
+    }
+}
