@@ -57,6 +57,7 @@ run_slice() {
             step 'scenarios and random faults' scripts/chaos.sh asymmetric-partition gateways-killed city-moves \
                 two-disks-lost all-cities-lost random
             step 'scenarios that must not collapse' scripts/chaos.sh city-returns-at-peak long-disk-stall overload
+            step 'a ramp to the peak' scripts/chaos.sh busiest-night
             step 'a slow majority' scripts/chaos.sh slow-quorum full-links
             ;;
         gateway)

@@ -33,14 +33,14 @@ extension RealProcesses {
     @Test func aRunThatStoodStillIsInconclusiveAndKeepsItsFaultsApart() throws {
         let cluster = try LocalCluster.up(nodes: 3, shards: 2)
         defer { cluster.end() }
-        let run = try cluster.startChaos("a", faults: "[{at: 2s, kill: 1, for: 1s}, {at: 5s, kill: 2, for: 1s}]")
+        let run = try cluster.startChaos("a", faults: "[{at: 2s, kill: 1, for: 3s}, {at: 7s, kill: 2, for: 1s}]")
         try run.awaitLine("fault 1 begins")
         try run.standStill(seconds: 6)
         let outcome = try run.wait(seconds: 120)
         #expect(outcome.verdicts == ["valid", "inconclusive"] && outcome.code == 3, "\(outcome)")
         #expect(outcome.reasons.contains("the run stood still from"), "\(outcome)")
-        let second = outcome.error.firstMatch(of: /(\d+) s: fault 2 begins/).flatMap { Int($0.1) }
-        #expect(second ?? 0 >= 10, "\(outcome)")
+        let times = outcome.error.matches(of: /(\d+) s: fault (?:1 ends|2 begins)/).compactMap { Int($0.1) }
+        #expect(times.count == 2 && times[0] >= 10 && times[1] >= 12, "\(outcome)")
     }
 
     @Test func aSecondRunIsRefusedAndAFaultOfOthersIsNamed() throws {

@@ -108,7 +108,8 @@ struct ScenarioFileTests {
             version: 1
             name: case
             load:
-              {rate: max, largest-debtor: 60.5%, warm-up: 2s, for: 20s, payments: 5000, credits: across, authorise: always,
+              {rate: max, largest-debtor: 60.5%, warm-up: 2s, for: 20s, payments: 5000, credits: across,
+               authorise: always,
                batch: 64, connections: 32, in-flight: 2048, per-connection: 1, per-shard: 4, seed: 9}
             banks: instant
             subscribers: {unread: 10}

@@ -137,6 +137,8 @@ static const suanpan_file files[] = {
 #embed "../../../cluster/scenarios/bench/unread-80k.yaml"
     NEXT("scenarios/bench/windows-1s.yaml")
 #embed "../../../cluster/scenarios/bench/windows-1s.yaml"
+    NEXT("scenarios/busiest-night.yaml")
+#embed "../../../cluster/scenarios/busiest-night.yaml"
     NEXT("scenarios/central-bank-outage.yaml")
 #embed "../../../cluster/scenarios/central-bank-outage.yaml"
     NEXT("scenarios/city-grey-failure.yaml")

@@ -37,7 +37,8 @@ struct ElsewhereTests {
         let refused = [
             "'wipe' needs control": ["all-cities-lost", "disk-wiped", "three-disks-replaced", "two-disks-lost"],
             "'power-off' needs control": [
-                "all-nodes-killed", "city-power-loss-at-peak", "city-returns-at-peak", "machine-power-loss",
+                "all-nodes-killed", "busiest-night", "city-power-loss-at-peak", "city-returns-at-peak",
+                "machine-power-loss",
             ],
             "'pause' needs control": ["leader-paused"], "add --without 2,3,4": ["leader-faults"],
             "'restart' needs control": ["rolling-restart-under-load"], "settlement agent": ["central-bank-outage"],

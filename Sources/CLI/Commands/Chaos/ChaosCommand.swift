@@ -34,7 +34,10 @@ struct DrawOptions: ParsableArguments {
     var profile: Scenario.Profile?
     @Option(
         name: .customLong("for"), in: DurationOption(seconds: 10)...DurationOption(argument: "1h")!,
-        help: "About how long the load runs. Default: 60s.")
+        help: """
+            The time for which faults are drawn. The run takes longer by the time that nodes need to catch up. \
+            Default: 60s.
+            """)
     var duration: DurationOption?
     @Option(
         help: """

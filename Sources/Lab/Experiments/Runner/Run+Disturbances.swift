@@ -29,13 +29,13 @@ extension RunRecord {
 
 /// Notices what happens to a run that its scenario does not have.
 extension Run {
-    /// The time, by which the steps are due. After a standstill, all steps come so much later. Otherwise those that
+    /// What is due now. After a standstill, all steps come so much later. Otherwise those that
     /// were due meanwhile would begin at once, and faults would overlap that the scenario keeps apart.
-    func timeOfSteps() -> Double {
+    func nextDueStep() -> RunTimeline.Due? {
         let now = clock.now
         let still = clock.standstills.reduce(0) { $0 + $1.upperBound - $1.lowerBound }
         if still > timeline.delay { timeline.delay(by: still - timeline.delay, until: clock.resumed) }
-        return now
+        return timeline.due(at: now)
     }
 
     /// Notes the faults that others have injected since the last call. Returns the numbers of those that last.

@@ -163,7 +163,7 @@ final class Run {
             return true
         }
         if !hasBaseline, clock.now >= scenario.load.steady { endBaseline() }
-        while let due = timeline.due(at: timeOfSteps()) {
+        while let due = nextDueStep() {
             switch due.action {
             case .begin: try await begin(due.step)
             case .end where experiment.heals || due.time < length ?? 0: try await end(due.step.number)
