@@ -63,6 +63,26 @@ extension RealProcesses {
         #expect(!FileManager.default.fileExists(atPath: "\(cluster.directory)/run.lock"))
     }
 
+    @Test func aGatewayThatSomebodyElseKillsHasNotCrashed() throws {
+        let place = try LocalCluster()
+        defer { place.end() }
+        let text =
+            "version: 1\nname: s\ncluster: {nodes: 3, shards: 1}\nload: {rate: 100, for: 8s}\ngateways: {rate: 10}"
+        let run = try place.launch(
+            [LocalCluster.binary(), "chaos", "run", place.file("s.yaml", text), "--out", "\(place.root)/s", "--json"])
+        func fault(_ words: String...) throws {
+            let done = try place.launch(
+                [LocalCluster.binary(), "fault"] + words + ["--dir", "\(place.root)/s/cluster"])
+            try #require(try done.wait().code == 0)
+        }
+        try run.awaitLine("\n1 s:")
+        try fault("heal")
+        try fault("kill", "gateway:1")
+        let outcome = try run.wait(seconds: 180)
+        #expect(outcome.verdicts == ["valid", "inconclusive"], "\(outcome)")
+        #expect((outcome.json["foreignFaults"] as? [Any])?.count == 1, "\(outcome)")
+    }
+
     @Test func aSecondBenchmarkLeavesTheFirstAlone() throws {
         let bench = try DiskPlace()
         defer { bench.end() }

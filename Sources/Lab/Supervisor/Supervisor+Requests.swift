@@ -50,21 +50,27 @@ extension Supervisor {
         case .startAll: try await change { try await $0.startAll(progress: progress) }
         case .stopAll: return await stopAll()
         case .down(let onlyIfIdle): return try await down(onlyIfIdle: onlyIfIdle)
-        case .start(let child): return try await start(child)
+        case .start(let child):
+            let earlier = now[child.name].flatMap { $0.isRunning ? $0.pid : nil }
+            let started = try await start(child)
+            if let earlier, now[child.name]?.pid != earlier {
+                remember("restart of \(child.title)", child.gateway == nil ? .restart : .gateway, of: [], by: caller)
+            }
+            return started
         case .stop(let name): try await change { await $0.kill([name]) }
         case .restart(let nodes, let program):
-            remember("restart of \(nodes.named)", of: nodes, by: caller)
+            if !nodes.isEmpty { remember("restart of \(nodes.named)", .restart, of: nodes, by: caller) }
             return try await restart(nodes, program: program, overridesFaults: true, progress: progress)
         case .unpause(let nodes): return try await change { $0.unpause(nodes, progress: progress) }
         case .wipe(let node):
-            remember("wipe of node \(node)", of: [node], by: caller)
+            remember("wipe of node \(node)", .wipe, of: [node], by: caller)
             try await wipe(node, progress: progress)
         case .retire(let node): try await retire(node)
         case .reloadCertificates(let node): signal([Child.node(node).name], SIGHUP)
         case .inject(let fault, let duration, let endsWithCaller, let acceptsLoss):
             let new = try await inject(
                 fault, for: duration, keeper: endsWithCaller ? caller : nil, acceptsLoss: acceptsLoss)
-            remember(new.text, of: new.nodes, by: caller, at: new.since)
+            remember(new.text, new.kind, of: new.nodes, by: caller, at: new.since)
             return new
         case .heal(let numbers):
             if let wrong = numbers.first(where: { !now.faults.map(\.number).contains($0) }) {
@@ -72,7 +78,7 @@ extension Supervisor {
             }
             let ended = try await change { try await $0.heal { numbers.isEmpty || numbers.contains($0.number) } }
             for fault in ended where fault.keeper ?? caller != caller {
-                remember("early end of the \(fault.text)", of: fault.nodes, by: caller)
+                remember("early end of the \(fault.text)", fault.kind, of: fault.nodes, by: caller)
             }
             return ended
         case .end(let number): return try await change { try await $0.heal { $0.number == number } }

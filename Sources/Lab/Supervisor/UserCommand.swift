@@ -114,6 +114,7 @@ extension UserCommand {
         sigfillset(&signals)
         sigprocmask(SIG_BLOCK, &signals, nil)
         guard suanpan_become_reaper(0) != 0, var shell = Shell(timeout: timeout) else { _exit(ExitStatus.failed) }
+        Standstills.watch()
         var state = State(began: Clocks.wall())
         /// Returns whether anybody still listens.
         @discardableResult func report() -> Bool {
@@ -155,13 +156,15 @@ extension UserCommand {
             _ = wait(for: nil, milliseconds: 0)
             output = []
             guard let shell = spawn(command) else { return "/bin/sh cannot be started" }
-            let deadline = ContinuousClock.now + .seconds(timeout)
+            let start = ContinuousClock.now
             var status: Int32 = 0
             // The orphans of a command are this process's children too.
             while waitpid(-1, &status, WNOHANG) != shell {
                 isAborted = wait(for: mayAbort ? POLLHUP : nil, milliseconds: 5)
                 if isAborted { return nil }
-                if ContinuousClock.now > deadline { return withOutput("did not end within \(timeout.timeText)") }
+                if Standstills.hasPassed(.seconds(timeout), since: start) {
+                    return withOutput("did not end within \(timeout.timeText)")
+                }
             }
             guard status != 0 else { return nil }
             return withOutput("\(status & 0x7F == 0 ? Ending.exited(status >> 8) : .signalled(status & 0x7F))")

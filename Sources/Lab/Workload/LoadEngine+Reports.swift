@@ -51,7 +51,8 @@ extension LoadEngine {
         report(now)
         var result = tally.statistics.result(open: tally.outstanding)
         result.steps = tally.statistics.steps(warmUp: configuration.warmUpSeconds)
-        if case let times = Standstills.seconds(after: measuredSince), !times.isEmpty { result.standstills = times }
+        let standstills = Standstills.seconds(after: measuredSince, warmUp: .seconds(configuration.warmUpSeconds))
+        if !standstills.isEmpty { result.standstills = standstills }
         result.payers = payers?.figures
         result.key = planter?.key
         result.errors = driver.errors

@@ -125,7 +125,10 @@ package struct LoadResult: Codable, Hashable, Sendable {
     /// Says from when to when the load stood still. `nil` if it never did.
     package var standstill: String? {
         guard let standstills else { return nil }
-        let times = standstills.prefix(3).map { "from \(Fixed($0.lowerBound, 1)) s to \(Fixed($0.upperBound, 1)) s" }
+        let times = standstills.prefix(3).map {
+            $0.upperBound < 0.1
+                ? "at the end of its warm-up" : "from \(Fixed($0.lowerBound, 1)) s to \(Fixed($0.upperBound, 1)) s"
+        }
         let more = standstills.count > 3 ? [(standstills.count - 3).counted("more time")] : []
         return "the run stood still \((times + more).joined(separator: ", and ")), as after Ctrl-Z or a sleep of this "
             + "machine"

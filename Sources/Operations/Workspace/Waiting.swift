@@ -12,7 +12,7 @@ package func poll<Value>(
     let start = ContinuousClock.now
     while true {
         if let value = try await check() { return value }
-        if ContinuousClock.now >= max(start, Standstills.lastEnd ?? start) + timeout { return nil }
+        if Standstills.hasPassed(timeout, since: start) { return nil }
         try await Task.sleep(for: pause)
     }
 }

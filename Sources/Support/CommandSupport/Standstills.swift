@@ -51,11 +51,19 @@ package enum Standstills {
     /// When the newest standstill has ended; `nil` = there was none.
     package static var lastEnd: ContinuousClock.Instant? { state.withLock { $0.all(at: .now).last?.upperBound } }
 
-    /// The standstills in seconds after `start`, the oldest first. One that has ended just before counts too, at 0,
-    /// because its effects last for a moment.
-    package static func seconds(after start: ContinuousClock.Instant) -> [ClosedRange<Double>] {
+    /// Whether a wait that began at `start` is over. It begins again after every standstill.
+    package static func hasPassed(_ timeout: Duration, since start: ContinuousClock.Instant) -> Bool {
+        ContinuousClock.now >= max(start, lastEnd ?? start) + timeout
+    }
+
+    /// The standstills in seconds after `start`, the oldest first.
+    ///
+    /// - Parameter warmUp: the time before `start` in which the work ran already. A standstill that has ended in its
+    ///   last moments still has effects, and counts as `0...0`.
+    package static func seconds(after start: ContinuousClock.Instant, warmUp: Duration = .zero) -> [ClosedRange<Double>]
+    {
         func seconds(_ time: ContinuousClock.Instant) -> Double { max(0, (time - start) / .seconds(1)) }
-        return state.withLock { $0.all(at: .now) }.filter { $0.upperBound > start - tolerance }.map {
+        return state.withLock { $0.all(at: .now) }.filter { $0.upperBound > start - min(warmUp, tolerance) }.map {
             seconds($0.lowerBound)...seconds($0.upperBound)
         }
     }

@@ -89,7 +89,7 @@ struct CurveVerdictTests {
 
     private static func disturb(_ run: inout RunRecord, at time: Double, byOthers: Bool) {
         if byOthers {
-            run.foreignFaults = [.init(time: time, text: "kill of node 2")]
+            run.foreignFaults = [.init(time: time, kind: .kill, text: "kill of node 2")]
         } else {
             run.load.standstills = [time...time + 12]
         }
@@ -104,6 +104,14 @@ struct CurveVerdictTests {
         #expect(evaluation.verdicts == "safety valid, service inconclusive" && evaluation.reasons.count == 2)
         #expect(evaluation.reasons[0].contains(byOthers ? "kill of node 2 at 6.0 s" : "from 6.0 s to 18.0 s"))
         #expect(evaluation.reasons[1] == "fault 1 stopped shard 1 for 13.000 s; the limit is 5.000 s")
+    }
+
+    @Test func aFaultDuringTheChecksExcusesNothing() {
+        let evaluation = EvaluationSample.evaluated { run in
+            run.measure(served: 1, [.refused: 1], p99: 1)
+            Self.disturb(&run, at: 16, byOthers: true)
+        }
+        #expect(evaluation.service == .failed)
     }
 
     @Test(arguments: [false, true])

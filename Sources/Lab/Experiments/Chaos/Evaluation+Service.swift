@@ -25,10 +25,10 @@ extension Evaluation {
         private var overloads: [RunRecord.Span<ShardID>] { run.overloads }
 
         var findings: [Finding] {
-            if run.isCutOff { return [Finding(.unknown, run.lowDisk ?? "the run was interrupted")] }
-            // Nobody knows which fault the cluster has had then, or for how long.
-            if run.hasFailedCommand { return [Finding(.unknown, "a command of the scenario has failed")] }
             let disturbed = (run.disturbance?.texts ?? []).map { Finding(.inconclusive, $0) }
+            if run.isCutOff { return [Finding(.unknown, run.lowDisk ?? "the run was interrupted")] + disturbed }
+            // Nobody knows which fault the cluster has had then, or for how long.
+            if run.hasFailedCommand { return [Finding(.unknown, "a command of the scenario has failed")] + disturbed }
             if run.loads.isEmpty { return Finding.merged(disturbed + doubts) }
             let times = longOutages + rows.flatMap(slowRecovery) + run.loads.flatMap(highLatency)
             let availability = run.loads.flatMap(lowAvailability)
@@ -188,7 +188,10 @@ extension Evaluation {
                 [false, true].compactMap { isHTTPS in
                     ofRows[number]?.first { ($0.stop.outage.shard == .https) == isHTTPS }.map { stop, verdict, text in
                         let name = stop.outage.shard.outageName
-                        let cause = stop.others.isEmpty ? "without any fault" : "untouched by any fault"
+                        let cause =
+                            run.foreignFaults != nil
+                            ? "without a fault of the scenario"
+                            : stop.others.isEmpty ? "without any fault" : "untouched by any fault"
                         let what = number == nil ? "\(cause), \(name) stopped" : "stopped \(name)"
                         return Finding(verdict, "\(what) \(text)", fault: number)
                     }

@@ -32,10 +32,9 @@ extension Evaluation {
             ]
             let place = term.map { " on \($0.replicas.sorted().named), led by node \($0.leader)" } ?? ""
             let all = faults + ends + Self.logged(during: outage, on: term?.replicas, run)
+            let isHarmless = !isTooLong && outage.isOver && run.disturbance == nil
             lines =
-                [
-                    "shard \(outage.shard)\(place)\(isTooLong || !outage.isOver ? "" : " (this outage has missed no limit)"):"
-                ]
+                ["shard \(outage.shard)\(place)\(isHarmless ? " (this outage has missed no limit)" : ""):"]
                 + all.sorted { $0.time < $1.time }.map { "\(Fixed($0.time, 2)) s: \($0.text)" }
         }
 

@@ -2,6 +2,7 @@ import NIOCore
 import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClient
+import SuanpanCommandSupport
 import SuanpanFaults
 import SuanpanHTTP
 import SuanpanSupervisor
@@ -160,7 +161,9 @@ actor GatewayLoad {
             for number in 0... {
                 timings.append((Clocks.monotonic(), nil, .unknown))
                 group.addTask { try await self.pay(number) }
-                try await Task.sleep(until: start + .seconds(number + 1) / rate)
+                // The payments of a standstill are left out, as in the main load.
+                let still = Standstills.seconds(after: start).reduce(0) { $0 + $1.upperBound - $1.lowerBound }
+                try await Task.sleep(until: start + .seconds(still) + .seconds(number + 1) / rate)
                 guard isSending else { break }
             }
         }
@@ -269,13 +272,15 @@ actor GatewayLoad {
     /// Tries the gateways in turn, until one responds with 200. Notes an error and returns `nil` if none will.
     func call<Reply: Decodable>(_ request: HTTPRequest, as bank: ParticipantID, at first: Int) async throws -> Reply? {
         let gateways = clients[bank] ?? []
-        let end = ContinuousClock.now + .seconds(Run.timeout)
+        let start = ContinuousClock.now
         for number in first... {
             let response = await send(request, to: gateways, preferring: number)
             if let response, response.status == .ok, let reply = try? JSON.decode(Reply.self, from: response.bytes) {
                 return reply
             }
-            guard [nil, 202, 429, 503].contains(response?.status.code), .now < end else {
+            guard [nil, 202, 429, 503].contains(response?.status.code),
+                !Standstills.hasPassed(.seconds(Run.timeout), since: start)
+            else {
                 let got = response.map { "\($0.status.code) \($0.text.shortened(to: 200))" } ?? "no response"
                 books.errors.append("\(request.head.method) \(request.path) got \(got)")
                 break

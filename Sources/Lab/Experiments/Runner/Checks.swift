@@ -38,6 +38,8 @@ final class Checks {
     private static let betweenLines = Duration.seconds(3)
 
     var omitted: [RunRecord.Check] = []
+    /// Called many times a second while a step is at work.
+    var meanwhile: () async -> Void = {}
     /// Whether a step was left out because its disk was full.
     private(set) var lackedDisk = false
     private let log: Testbed.Log
@@ -83,6 +85,7 @@ final class Checks {
         while !state.withLock({ $0.isOver }) {
             if isOverdue { return nil }
             try await Task.sleep(for: .milliseconds(20))
+            await meanwhile()
             guard shown + Self.betweenLines <= .now else { continue }
             shown = .now
             log("    \((shown - start).components.seconds) s: \(state.withLock { $0.text })")

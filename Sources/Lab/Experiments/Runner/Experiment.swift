@@ -94,6 +94,11 @@ package struct Experiment: Sendable {
             let run = try await Run(self, parties)
             record = try await run.measure()
             checks.omitted = record.unchecked ?? []
+            checks.meanwhile = { try? await run.healOthers() }
+            defer {
+                checks.meanwhile = {}
+                record.foreignFaults = run.record.foreignFaults
+            }
             record.program = try await parties.program?.finish(after: record)
             books = try await parties.gatewayBooks(after: record, checks)
             if let waits = await parties.gateways?.waits(on: run.clock) { record.add(waits) }

@@ -122,7 +122,8 @@ final class Parties {
         guard let gateways, let count = scenario.gateways?.count, mayCheck(.gateways, after: run, checks) else {
             return nil
         }
-        let processes = count + run.faults.count { $0.kind == .gateway }
+        let processes =
+            count + (run.faults.map(\.kind) + (run.foreignFaults ?? []).map(\.kind)).count { $0 == .gateway }
         return try await checks.perform("closing the books of the gateways", for: .gateways) { _ in
             try await gateways.closeBooks(processes: processes)
         }

@@ -1,5 +1,6 @@
 import Glibc
 import SuanpanClearingModel
+import SuanpanFaults
 import SuanpanSupervisor
 import SuanpanText
 import SuanpanWorkspace
@@ -8,9 +9,11 @@ extension RunRecord {
     /// What another process has done to the cluster through its supervisor.
     package struct ForeignFault: Codable, Hashable, Sendable {
         package var time: Double
+        package var kind: SuanpanFaults.Fault.Kind
         package var text: String
-        package init(time: Double, text: String) {
+        package init(time: Double, kind: SuanpanFaults.Fault.Kind, text: String) {
             self.time = time
+            self.kind = kind
             self.text = text
         }
     }
@@ -18,7 +21,8 @@ extension RunRecord {
     /// When something first happened for which the cluster is not to blame, and a sentence for each such thing.
     /// `nil` = the run has never stood still, and nobody else has injected a fault.
     var disturbance: (begin: Double, texts: [String])? {
-        let foreign = foreignFaults ?? []
+        // A fault during the checks has not touched the service.
+        let foreign = (foreignFaults ?? []).filter { $0.time <= tenths.last?.end ?? .infinity }
         guard let begin = ((load.standstills ?? []).map(\.lowerBound) + foreign.map(\.time)).min() else { return nil }
         let named = foreign.prefix(5).map { "\($0.text) at \(Fixed($0.time, 1)) s" }
         let more = foreign.count > named.count ? ["and \(foreign.count - named.count) more"] : []
@@ -53,7 +57,8 @@ extension Run {
                     && Set(one.nodes).isSubset(of: fault.record.nodes)
             }
             guard !own.contains(one.caller), !isCommanded else { continue }
-            record.foreignFaults = (record.foreignFaults ?? []) + [.init(time: time.rounded(places: 3), text: one.text)]
+            let new = RunRecord.ForeignFault(time: time.rounded(places: 3), kind: one.kind, text: one.text)
+            record.foreignFaults = (record.foreignFaults ?? []) + [new]
             experiment.log("    \(Int(time)) s: somebody else has disturbed the cluster: \(one.text)")
         }
         guard record.foreignFaults != nil else { return [] }
