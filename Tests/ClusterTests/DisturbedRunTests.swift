@@ -86,10 +86,11 @@ extension RealProcesses {
     @Test func aSecondBenchmarkLeavesTheFirstAlone() throws {
         let bench = try DiskPlace()
         defer { bench.end() }
-        let first = try bench.start("--case", "lone", "--for", "2s", "--json", "--verbose")
+        let command = ["bench", "--dir", bench.clusters, "--case", "lone", "--for", "2s", "--json", "--verbose"]
+        let first = try bench.launch(command)
         try first.awaitLine("accepted/s")
         try first.suspend()
-        let second = try bench.start("--case", "lone", "--for", "2s").wait()
+        let second = try bench.launch(command).wait()
         first.signal(SIGCONT)
         #expect(second.code == 1 && second.error.contains("another chaos run, benchmark"), "\(second)")
         let outcome = try first.wait()

@@ -198,7 +198,7 @@ struct LoadCommand: AsyncParsableCommand {
     private func curve() throws(Failure) -> RateCurve {
         func refusal(_ text: String) -> Failure { .usage("--rate '\(rate.shortened(to: 40))': \(text)") }
         let curve: RateCurve
-        do { curve = try RateCurve(reading: rate) } catch { throw refusal("\(error)") }
+        do { curve = try RateCurve(reading: rate) } catch { throw refusal("\(error); or write max") }
         if curve.hasPercentages {
             throw refusal("a load does not measure the capacity: give payments per second, or use 'suanpan chaos run'")
         }
