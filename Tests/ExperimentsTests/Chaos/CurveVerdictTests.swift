@@ -108,7 +108,7 @@ struct CurveVerdictTests {
 
     @Test func aFaultDuringTheChecksExcusesNothing() {
         let evaluation = EvaluationSample.evaluated { run in
-            run.measure(served: 1, [.refused: 1], p99: 1)
+            run.load.availabilityWithQuorum = Availability(served: 1, unserved: [.refused: 1])
             Self.disturb(&run, at: 16, byOthers: true)
         }
         #expect(evaluation.service == .failed)
