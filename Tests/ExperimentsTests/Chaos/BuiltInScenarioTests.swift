@@ -20,7 +20,7 @@ struct BuiltInScenarioTests {
         for summary in scenarios.map(\.summary) {
             #expect(summary.count <= room && summary.wholeMatch(of: /[A-Z][^.:#]+\./) != nil, "\(summary)")
         }
-        #expect(Scenario.introductory.count == 12)
+        #expect(Scenario.introductory.count == 13)
     }
 
     @Test func trapsAndFaultsInsideAGatewayAreReadBack() throws {
