@@ -66,16 +66,23 @@ extension RealProcesses {
     @Test func aGatewayThatSomebodyElseKillsHasNotCrashed() throws {
         let place = try LocalCluster()
         defer { place.end() }
-        let text =
-            "version: 1\nname: s\ncluster: {nodes: 3, shards: 1}\nload: {rate: 100, for: 8s}\ngateways: {rate: 10}"
-        let run = try place.launch(
-            [LocalCluster.binary(), "chaos", "run", place.file("s.yaml", text), "--out", "\(place.root)/s", "--json"])
+        // The step names a node, so it does not explain what happens to a gateway meanwhile.
+        let text = """
+            version: 1
+            name: s
+            cluster: {nodes: 3, shards: 1}
+            load: {rate: 100, steady: 1s}
+            gateways: {rate: 10}
+            faults: [{at: 1s, for: 7s, command: {node: 1, run: "true", undo: "true"}}]
+            """
+        let options = ["--out", "\(place.root)/s", "--json", "--allow-commands"]
+        let run = try place.launch([LocalCluster.binary(), "chaos", "run", place.file("s.yaml", text)] + options)
         func fault(_ words: String...) throws {
             let done = try place.launch(
                 [LocalCluster.binary(), "fault"] + words + ["--dir", "\(place.root)/s/cluster"])
             try #require(try done.wait().code == 0)
         }
-        try run.awaitLine("\n1 s:")
+        try run.awaitLine("fault 1 begins")
         try fault("heal")
         try fault("kill", "gateway:1")
         let outcome = try run.wait(seconds: 180)

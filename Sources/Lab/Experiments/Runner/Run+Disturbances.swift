@@ -54,7 +54,7 @@ extension Run {
             // The user's command may call Suanpan to hit the nodes that its step names.
             let isCommanded = faults.contains { fault in
                 fault.command != nil && fault.record.begin - 1 <= time && time <= fault.record.end ?? .infinity
-                    && Set(one.nodes).isSubset(of: fault.record.nodes)
+                    && !one.nodes.isEmpty && Set(one.nodes).isSubset(of: fault.record.nodes)
             }
             guard !own.contains(one.caller), !isCommanded else { continue }
             let new = RunRecord.ForeignFault(time: time.rounded(places: 3), kind: one.kind, text: one.text)
