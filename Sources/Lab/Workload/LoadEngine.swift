@@ -227,7 +227,8 @@ final class LoadEngine: ClientDriverOwner {
     /// Sends the payments that are due, and begins to drain when the plan is over.
     private func produce(_ now: MonotonicTime) {
         let elapsed = (now - start).nanoseconds
-        // To send the payments of a standstill all at once would be an overload that nobody has planned.
+        // To send the payments of a standstill all at once would be an overload that nobody has planned. Only a long
+        // gap can hide a standstill, so usual iterations take no lock to ask for one.
         if now - produced > .seconds(1), case let gap = Duration.nanoseconds((now - produced).nanoseconds),
             let end = Standstills.lastEnd, end > .now - gap
         {

@@ -33,7 +33,7 @@ extension RunRecord {
 
 /// Notices what happens to a run that its scenario does not have.
 extension Run {
-    /// What is due now. After a standstill, all steps come so much later. Otherwise those that
+    /// The step that must begin or end now. A standstill delays all remaining steps by its length. Otherwise those that
     /// were due meanwhile would begin at once, and faults would overlap that the scenario keeps apart.
     func nextDueStep() -> RunTimeline.Due? {
         let now = clock.now

@@ -30,7 +30,7 @@ final class Run {
             accepted.indices.filter { accepted[$0] > 0 && accepted[$0] == acceptedNow[$0] }.map { ShardID(UInt16($0)) }
         }
 
-        /// Whether so much was offered since then that ten payments should have come to this shard. At a low rate, a
+        /// Whether this shard's usual share of what was offered since `begin` is ten payments or more. At a low rate, a
         /// shard may be silent merely because nobody pays there.
         func hasHadPayments(_ shard: ShardID, offeredNow: UInt64) -> Bool {
             Double(offeredNow - offered) * Double(accepted[Int(shard.rawValue)]) >= 10 * Double(accepted.reduce(0, +))
@@ -219,7 +219,7 @@ final class Run {
             let bytes = status.nodes.compactMap { $0.pid.flatMap(ProcessUse.of)?.residentBytes }.reduce(0, +)
             record.memory.append(.init(accepted: load.accepted, residentBytes: bytes))
             if scenario.load.isIdle { continue }
-            // A standstill is only one of the tenths.
+            // One interval covers a whole standstill, so after one, counting the intervals does not give the time.
             let number = clock.resumed > 0 ? Int(tenths[9].end.rounded()) : reportedSeconds
             try await experiment.progress(.second(LoadInterval(joining: tenths, number: number), status))
         }
@@ -246,6 +246,7 @@ final class Run {
         try await watchChanges()
         updateExcuses()
         watchDisks()
+        // Nodes that somebody else has killed will return, and may have returned since the sample was taken.
         if faults.allSatisfy(\.isOver), sample.status.nodes.allSatisfy({ $0.state == .stopped }),
             try watchOthers().isEmpty, try await supervisor.children().allSatisfy({ $0.node == nil || !$0.isRunning })
         {
