@@ -44,7 +44,7 @@ struct ExampleShell {
         let isMeasurement = command.contains(/^suanpan (load|bench|plan|chaos|demo)/)
         var codes: [Int32] = sign != nil ? [0, 130] : isMeasurement ? [0, 3] : [0]
         // A short plan on a busy machine may fail its self-check, or miss the SLO.
-        if command.hasPrefix("suanpan plan"), outcome.out.hasPrefix("No advice") { codes += [1, 2] }
+        if command.hasPrefix("suanpan plan"), outcome.out.contains(/^No advice|The self-check is/) { codes += [1, 2] }
         #expect(codes.contains(outcome.code), "'\(command)' ended with \(outcome.code)\n\(outcome.out)\(outcome.error)")
         return outcome
     }

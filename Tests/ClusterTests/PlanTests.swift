@@ -11,16 +11,21 @@ extension TimedProcesses {
         defer { place.end() }
         let (file, page) = ("\(place.clusters)/run.json", "\(place.clusters)/page.html")
         func plan(budget: String) throws -> Outcome {
-            let flags = ["--for", budget, "--peak", "100", "--out", file, "--out", page] + Self.generous
-            return try place.launch(["plan"] + flags).wait(seconds: 300)
+            let flags = ["--for", budget, "--peak", "100", "--latency", "10ms", "--out", file, "--out", page]
+            return try place.launch(["plan"] + flags + Self.generous).wait(seconds: 300)
         }
         // One stall of the machine can spoil a trial of a second. So a failed self-check gets a longer budget.
         var outcome = try plan(budget: "30s")
-        for budget in ["60s", "120s"] where outcome.out.contains(/^No advice: (the self-check|too few)/) {
+        for budget in ["60s", "120s"] where outcome.out.contains(/No advice: too few|[Tt]he self-check is/) {
             print(outcome.out)
             outcome = try plan(budget: budget)
         }
-        try #require(outcome.code == 0 && outcome.out.hasPrefix("You need 3 machines"), "\(outcome)")
+        try #require(outcome.code == 0 && outcome.out.hasPrefix("For a peak of 100 TPS"), "\(outcome)")
+        #expect(outcome.out.contains("simulated latency of 10 ms"), "\(outcome)")
+        // A payment needs a round trip between two cities at least.
+        let trials = try JSONDecoder().decode(PlanFile.self, from: Data(contentsOf: URL(filePath: file))).plan.trials
+        #expect(trials.count > 20 && trials.allSatisfy { $0.latencies["p50"] ?? 0 >= 20 })
+        #expect(try place.run(["plan", "--from", file, "--latency", "20ms"]).code == 64)
         #expect(outcome.out.contains("A gateway took"), "\(outcome)")
         #expect(try place.leftovers == ["page.html", "run.json"])
 
@@ -63,6 +68,12 @@ extension TimedProcesses {
         #expect(try banks() == usual)
         try eventually("all nodes", seconds: 60) { try place.run(["cluster", "status"] + dir).code == 0 }
     }
+}
+
+private struct PlanFile: Decodable {
+    struct Trial: Decodable { let latencies: [String: Double] }
+    struct Plan: Decodable { let trials: [Trial] }
+    let plan: Plan
 }
 
 private struct PlanResult: Decodable {

@@ -43,6 +43,7 @@ struct LayerTests {
             difference.subtracting([
                 "Tests/CMutexAnnotations", "Tests/CPlainTestRun", "Tests/Consumer", "Tests/Fixtures", "Tests/Fuzzer",
                 "Tests/Golden", "Tests/Judges", "Tests/MissingLibraries", "Tests/Mutations", "Tests/NextVersion",
+                "Tests/Plans",
             ]) == [])
     }
 

@@ -94,6 +94,8 @@ package actor Supervisor {
         // Until the nodes listen, this keeps the clusters of other users away from their ports too.
         let ports = PortReservation()
         defer { withExtendedLifetime(ports) {} }
+        let idle = new.map(IdleUse.init) ?? (try? workspace.topology()).map(IdleUse.init)
+        if !isElsewhere, let warning = idle?.warning() { progress(warning) }
         if let new { try await onThread { try workspace.create(new, ports: ports, progress: progress) } }
         if let gatewayHost { try await supervisor.openGateways(at: gatewayHost) }
         if let cpus { try await supervisor.limitCPU(cpus) }

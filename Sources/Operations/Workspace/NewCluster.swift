@@ -5,7 +5,7 @@ import SuanpanText
 
 /// The settings for a new cluster.
 package struct NewCluster: Sendable {
-    let plan: TopologyPlan
+    package let plan: TopologyPlan
     let allowFaults: Bool
     let logLevel: String
     let logFormat: LogFormat

@@ -125,6 +125,14 @@ static const suanpan_file files[] = {
 #embed "../../../cluster/scenarios/bench/lone.yaml"
     NEXT("scenarios/bench/long.yaml")
 #embed "../../../cluster/scenarios/bench/long.yaml"
+    NEXT("scenarios/bench/scaling-3.yaml")
+#embed "../../../cluster/scenarios/bench/scaling-3.yaml"
+    NEXT("scenarios/bench/scaling-6.yaml")
+#embed "../../../cluster/scenarios/bench/scaling-6.yaml"
+    NEXT("scenarios/bench/scaling-9.yaml")
+#embed "../../../cluster/scenarios/bench/scaling-9.yaml"
+    NEXT("scenarios/bench/shard-cost.yaml")
+#embed "../../../cluster/scenarios/bench/shard-cost.yaml"
     NEXT("scenarios/bench/single-80k.yaml")
 #embed "../../../cluster/scenarios/bench/single-80k.yaml"
     NEXT("scenarios/bench/single-max.yaml")

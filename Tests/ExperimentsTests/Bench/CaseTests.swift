@@ -11,12 +11,17 @@ struct CaseTests {
 
     @Test func theStandardCasesComeFirst() {
         let names = Benchmark.cases.map(\.name)
-        #expect(Array(names.dropLast(4)) == Benchmark.standard)
-        #expect(Set(names.suffix(4)) == ["growth", "growth-capacity", "long", "unread-80k"])
-        #expect(Benchmark.summaries.elementsEqual(Benchmark.cases) { ($0.name, $0.about) == ($1.name, $1.about) })
-        #expect(Benchmark.cases.allSatisfy { $0.cluster?.nodes == 3 && !$0.about.isEmpty })
+        let scaling = ["scaling-3", "scaling-6", "scaling-9"]
+        #expect(names.starts(with: Benchmark.standard))
         #expect(
-            Benchmark.cases.filter { $0.cluster?.shards != 6 }.map(\.name).sorted() == [
+            Set(names).subtracting(Benchmark.standard + scaling)
+                == ["growth", "growth-capacity", "long", "shard-cost", "unread-80k"])
+        #expect(Benchmark.summaries.elementsEqual(Benchmark.cases) { ($0.name, $0.about) == ($1.name, $1.about) })
+        #expect(scaling.map { Self.named($0).cluster?.nodes } == [3, 6, 9])
+        let others = Benchmark.cases.filter { !scaling.contains($0.name) }
+        #expect(others.allSatisfy { $0.cluster?.nodes == 3 && !$0.about.isEmpty })
+        #expect(
+            others.filter { $0.cluster?.shards != 6 }.map(\.name).sorted() == [
                 "distant-100k", "growth", "growth-capacity",
             ])
     }

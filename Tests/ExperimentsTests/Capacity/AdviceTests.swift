@@ -7,15 +7,15 @@ import Testing
 
 struct AdviceTests {
     @Test(arguments: [2, 8, 64])
-    func aPeakThatWasJustCarriedNeedsThreeMachines(cores: Int) async throws {
+    func aPeakThatWasCarriedWithHeadroomNeedsThreeMachines(cores: Int) async throws {
         let record = try await CalculatedCluster.record()
         let passed = record.trials.filter { $0.loss == .city && record.requirements.slo.miss(in: $0) == nil }
         let advice = record.forecast {
-            $0.peak = passed.map(\.rate).max() ?? .infinity
+            $0.peak = 0.8 * (passed.map(\.rate).max() ?? .infinity)
             $0.growth = 0
             $0.machine.cores = cores
         }.summary.advice
-        #expect(advice?.cluster.machines == 3 && advice?.limit.year == nil)
+        #expect(advice?.cluster.machines == 3 && advice?.limit?.year == nil)
     }
 
     @Test func noisyRunsGiveRangesThatOverlap() async throws {
@@ -48,8 +48,8 @@ struct AdviceTests {
             $0.machine.networkBits = 1e10
         }
         let advice = try #require(forecast.summary.advice)
-        #expect(advice.cluster == ClusterShape() && advice.resource == .disk && advice.limit.year == 2028)
-        #expect(abs(advice.limit.rate / (4 * 4_880) - 1) < 0.01 && advice.later?.cluster.machines == 6)
+        #expect(advice.cluster == ClusterShape() && advice.resource == .disk && advice.limit?.year == 2028)
+        #expect(abs((advice.limit?.rate ?? 0) / (4 * 4_880) - 1) < 0.01 && advice.later?.cluster.machines == 6)
     }
 
     @Test func noPurchaseHelpsTheLargestDebtor() async throws {
@@ -77,7 +77,9 @@ struct AdviceTests {
         let needed = try #require(record.forecast().summary.advice).today
         for resource in [Resource.cores, .memory, .disk, .network] {
             let (used, size) = try (#require(needed.used[resource]), #require(needed.sizes[resource]))
-            #expect(used <= 0.8 * size && (used > 0.4 * size || peak < 200_000 && resource != .disk), "\(resource)")
+            let isForNodes = resource == .cores && Int(size) == needed.cluster.nodesPerMachine
+            let isLeast = isForNodes || peak < 200_000 && resource != .disk
+            #expect(used <= 0.8 * size && (used > 0.4 * size || isLeast), "\(resource)")
         }
         let bought = record.forecast {
             $0.machine.cores = needed.sizes[.cores].map { Int($0) }
@@ -94,9 +96,9 @@ struct AdviceTests {
         func refusal(peak: Double, largest: Double) -> String {
             record.forecast { ($0.peak, $0.largestDebtor) = (peak, largest) }.conclusion.joined(separator: " ")
         }
-        #expect(refusal(peak: 5e6, largest: 0.02).contains(/a node's thread runs out.*at most 64 nodes/))
+        #expect(refusal(peak: 5e6, largest: 0.02).contains(/a node's capacity runs out.*at most 64 nodes/))
         #expect(refusal(peak: 1e6, largest: 0.02).contains(/memory runs out.*with \d+ GB of memory.*all refunds/))
-        #expect(refusal(peak: 1e6, largest: 0.3).contains(/a node's thread runs out.*largest debtor's shard has 30%/))
+        #expect(refusal(peak: 1e6, largest: 0.3).contains(/a node's capacity runs out.*largest debtor's shard has 30%/))
         record.dirOption = " --dir mine"
         #expect(refusal(peak: 1e6, largest: 0.02).contains(/make more shards.*this cluster's busiest shard has 17%/))
     }
@@ -116,7 +118,7 @@ struct AdviceTests {
         #expect(single.storeBytes == 31.104e12, "20,000 TPS for 36 days")
         #expect(record.forecast { $0.bulk = 1 }.summary.advice?.gateways?.gateways == 17)
         #expect(record.forecast { $0.https = 0 }.summary.advice?.gateways == nil)
-        #expect(record.forecast().verdict == .valid && record.forecast().text.contains("If 100% of the payments"))
+        #expect(record.forecast().verdict == .valid && record.forecast().text.contains("for 100% of the payments"))
     }
 
     @Test(arguments: [
@@ -127,7 +129,7 @@ struct AdviceTests {
             ($0.cores, $0.runningPeak) = (cores, peak)
             $0.distort = { if $0.nodes.count == 6 { $0.nodes[0].use.cores *= 9 } }
         }.forecast()
-        #expect(forecast.summary.advice == nil && (forecast.verdict == .failed) == (verb == "did not carry"))
+        #expect(forecast.verdict == (verb == "did not carry" ? .failed : .unknown))
         #expect(
             forecast.text.hasPrefix("This cluster \(verb) the peak of \(Int(peak / 1e3)),000 TPS with a city lost."))
     }

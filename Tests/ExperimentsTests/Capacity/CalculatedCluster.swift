@@ -14,6 +14,8 @@ final class CalculatedCluster: TrialCluster {
     var cores = 1.3
     /// The TPS that the disk takes.
     var diskRate = Double.infinity
+    /// The cores that each node may use.
+    var cpus: Double?
     /// By up to this share, each trial is slower or faster than the true costs.
     var noise = 0.0
     var random = SeededRandom(seed: 1)
@@ -30,6 +32,7 @@ final class CalculatedCluster: TrialCluster {
         let cluster = CalculatedCluster()
         change(cluster)
         var empty = PlanRecord(command: "suanpan plan", cluster: ClusterShape(), requirements: requirements)
+        empty.cpus = cluster.cpus
         if let peak = cluster.runningPeak {
             empty.dirOption = " --dir mine"
             empty.requirements.peak = peak
@@ -39,7 +42,7 @@ final class CalculatedCluster: TrialCluster {
         return run.record
     }
 
-    func maximumRate(seconds: Double) -> Double { min(diskRate, min(cores, 2.4) * 70_000) }
+    func maximumRate(seconds: Double) -> Double { min(diskRate, min(cores, 2.4 * (cpus ?? 1)) * 70_000) }
 
     func lose() -> Trial.Loss {
         loss = isFixed ? .nothing : .city
@@ -62,7 +65,7 @@ final class CalculatedCluster: TrialCluster {
         let work = NodeWork.of(alive, rates: trial.shares.map { $0 * rate }).sorted { $0.key < $1.key }.map(\.value)
         let slowness = 1 + noise * (Double(random.below(2_001)) / 1_000 - 1)
         let costs = work.map { slowness * (Self.perReplica * ($0.led + $0.followed) + Self.perLeader * $0.led) }
-        let left = min((cores - costs.reduce(0, +)) / Double(work.count), 1 - (costs.max() ?? 0))
+        let left = min((cores - costs.reduce(0, +)) / Double(work.count), (cpus ?? 1) - (costs.max() ?? 0))
         let rounds = max(0, min(300, left / Self.perRound / slowness))
         trial.nodes = zip(work, costs).map { work, cost in
             let cpu = cost + slowness * Self.perRound * rounds
@@ -76,7 +79,6 @@ final class CalculatedCluster: TrialCluster {
         }
         let used = trial.nodes.reduce(0) { $0 + $1.use.cores }
         trial.hostBusy = used / cores
-        trial.spareCores = max(0, cores - used)
         let isOverloaded = rounds < 80 || rate > diskRate
         trial.served = isOverloaded ? 0.9 * rate : rate
         trial.availability = Availability(served: 900, unserved: isOverloaded ? [.refused: 100] : [:])

@@ -27,16 +27,20 @@ struct SelfCheckTests {
             $0.cores = 16
             $0.diskRate = 20_000
         }
-        #expect(slow.curve(.city).bottleneck == .disk && slow.forecast().summary.advice?.resource == .diskSpeed)
+        let advice = slow.forecast { $0.machine.cores = 8 }.summary.advice
+        #expect(slow.curve(.city).bottleneck == .disk && advice?.resource == .diskSpeed)
     }
 
     @Test(
         arguments: [\NodeUse.cores, \.loop, \.logBytes, \.peerBytes] as [WritableKeyPath<NodeUse, Double> & Sendable])
-    func aWrongPredictionEndsTheAdvice(part: WritableKeyPath<NodeUse, Double> & Sendable) async throws {
+    func aWrongPredictionEndsTheAdviceBeyondTheTrials(part: WritableKeyPath<NodeUse, Double> & Sendable) async throws {
         var record = try await CalculatedCluster.record()
         let model = CostModel(record)
         for node in 0..<6 { record.trials[record.trials.count - 1].nodes[node].use[keyPath: part] *= 2.5 }
-        let summary = record.forecast().summary
+        let carried = record.forecast { $0.peak = 50_000 }.summary
+        #expect(carried.verdict == .unknown && carried.advice != nil && carried.advice?.atWorst == nil)
+        #expect(carried.conclusion.contains { $0.hasPrefix("The self-check is") })
+        let summary = record.forecast { $0.peak = 120_000 }.summary
         #expect(summary.model == model, "the model has not seen the runs that check it")
         #expect(summary.verdict == .unknown && summary.advice == nil && summary.command == nil)
         #expect(summary.conclusion[0].hasPrefix("No advice: the self-check"))
@@ -73,22 +77,23 @@ struct SelfCheckTests {
         }
     }
 
-    @Test func aCheckThatPassesCountsAsCarried() async throws {
+    @Test func aCheckThatPassesDoesNotOutweighTwoMisses() async throws {
         var record = try await CalculatedCluster.record()
         let probe = try #require(record.trials.firstIndex { $0.purpose == .aboveCapacity })
         record.trials[probe].served = record.trials[probe].rate
         record.trials[probe].availability = .init(served: 900, unserved: [:])
         record.trials[probe].latencies[.p99] = 100
         let summary = record.forecast().summary
-        #expect(summary.capacity ?? 0 >= record.trials[probe].rate)
+        #expect(summary.capacity == record.fittedCurve(.city).capacity && summary.worstError ?? 0 > 0.199)
         #expect(abs((summary.selfCheck?.probes.last?.factor ?? 0) - 1.25) < 1e-6, "the prediction stays")
     }
 
     @Test func withoutAPassedTrialThereIsNoAdvice() async throws {
         let slow = try await CalculatedCluster.record { $0.distort = { $0.latencies[.p99] = 700 } }
         #expect(slow.forecast().verdict == .failed && slow.forecast().summary.advice == nil)
-        #expect(slow.forecast().text.hasPrefix("No advice: no trial met p99 500 ms; try --slo p99=2800ms"))
-        #expect(slow.forecast { $0.slo.milliseconds = 2_800 }.summary.advice == nil, "nothing was checked")
+        #expect(slow.forecast().text.hasPrefix("No advice: even a light load misses p99 500 ms; try --slo p99=900ms"))
+        let named = slow.forecast { $0.slo.milliseconds = 900 }.summary
+        #expect(named.advice != nil && named.verdict == .unknown, "the model was measured, but not the capacity")
 
         var interrupted = try await CalculatedCluster.record()
         interrupted.isComplete = false

@@ -15,7 +15,7 @@ struct BenchCommand: AsyncParsableCommand {
         discussion: """
             Every case starts a cluster of real processes in --dir, warms up, measures, stops the cluster, audits its \
             logs against the journal of the load, and removes it. Nodes and load share this machine's cores. A case \
-            is a scenario file. These are built in, with three nodes:
+            is a scenario file. These are built in, most with three nodes:
 
             \(Benchmark.summaries.map(summary).joined(separator: "\n"))
 

@@ -49,6 +49,7 @@ struct ClusterRun: AsyncParsableCommand {
         try FileStore.makeDirectory(workspace.root, mode: 0o700)
         var children = Supervisor.Program.own
         children.hasOwnSession = false
+        if let warning = IdleUse(new).warning() { Terminal.note(warning) }
         return try await Supervisor.run(workspace, creating: new, program: children) { supervisor in
             // On a crowded machine, a late start is better than a failed test.
             let timeout = Duration.seconds(120)

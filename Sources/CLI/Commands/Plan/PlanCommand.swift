@@ -3,6 +3,7 @@ import SuanpanClearingModel
 import SuanpanClient
 import SuanpanCommandSupport
 import SuanpanExperiments
+import SuanpanSupervisor
 import SuanpanText
 import SuanpanWorkload
 import SuanpanWorkspace
@@ -18,9 +19,9 @@ struct PlanCommand: AsyncParsableCommand {
             The result stays in a file. --from answers other questions from it, without a new measurement, and \
             'suanpan chaos report' compares two. docs/operating/capacity-planning.md explains the advice.
 
-            Exit codes: 0 there is a checked advice; 1 no trial met the service level objective (SLO), no cluster is \
-            enough, or the one in --dir did not carry the peak; 2 the self-check failed, or a part of the question was \
-            not measured; 130 interrupted.
+            Exit codes: 0 there is a checked advice; 1 even a light load missed the service level objective (SLO), no \
+            cluster is enough, or the one in --dir did not carry the peak; 2 the self-check failed, or a part of the \
+            question was not measured; 130 interrupted.
 
             Example:
               suanpan plan --for 20s --peak 5000 --growth 40%
@@ -32,6 +33,18 @@ struct PlanCommand: AsyncParsableCommand {
     var budget: DurationOption?
     @Option(help: "The payments: clearing (most need authorisation) or transfers (none does). Default: clearing.")
     var mix: LoadMix?
+    @Option(
+        help: """
+            A simulated one-way latency between all cities, such as 20ms for Beijing and Shenzhen. Default: none, or \
+            with --dir that of the cluster.
+            """, transform: cityLatency)
+    var latency: Double?
+    @Option(
+        help: """
+            The CPU limit of each node in cores, as in 0.2. The plan then also measures how six nodes scale, which \
+            takes longer. This needs root. Default: no limit.
+            """)
+    var cpus: Double?
     @Option(
         help: """
             Say whether the cluster in this workspace carries the peak, and leave it running. It gets millions of test \
@@ -61,6 +74,13 @@ struct PlanCommand: AsyncParsableCommand {
             throw Failure.usage("--from measures nothing: leave out --for, --mix and --dir, and let --out end in .html")
         }
         let earlier = try from.map { try Self.plan(at: $0) }
+        for (flag, given, measured) in [("--latency", latency, earlier?.latency), ("--cpus", cpus, earlier?.cpus)] {
+            guard let given else { continue }
+            if dir != nil { throw Failure.usage("--dir measures that cluster as it is: leave out \(flag)") }
+            if let from, given != measured {
+                throw Failure.usage("\(from) was not measured with that \(flag): leave out --from to measure it")
+            }
+        }
         let requirements = try requirements.read(earlier?.requirements, date: Clocks.wall().milliseconds)
         let verdict = if let earlier { try forecast(earlier, requirements) } else { try await measure(requirements) }
         try verdict.exit()
@@ -90,6 +110,7 @@ struct PlanCommand: AsyncParsableCommand {
         if existing == nil || existing?.admin.processes != nil {
             try FileSystem.of(disk)?.check(disk, flag: existing == nil ? "--out" : "--dir")
         }
+        if let cpus { try CPULimits.check(cpus: cpus) }
         Build.warnIfDebug()
         let (plan, failure) = try await interruptible {
             try await PlanStage.measure(
@@ -114,10 +135,20 @@ struct PlanCommand: AsyncParsableCommand {
         var record = PlanRecord(command: command, cluster: cluster, requirements: requirements)
         record.dirOption = existing?.dirOption
         record.largestDebtor = existing == nil ? nil : requirements.largestDebtor
+        (record.latency, record.cpus) = (latency, cpus)
         record.mix = mix ?? record.mix
         record.conditions["commit"] = Suanpan.commit
         return record
     }
+}
+
+/// Reads a time such as `20ms`, as whole milliseconds.
+private func cityLatency(_ text: String) throws -> Double {
+    let range = Limits.cityDistance
+    guard let milliseconds = Double(seconds: text).flatMap({ UInt32(exactly: ($0 * 1_000).rounded(places: 6)) }),
+        range.contains(milliseconds)
+    else { throw ValidationError("give whole milliseconds, from \(range.lowerBound)ms to \(range.upperBound)ms") }
+    return Double(milliseconds)
 }
 
 extension String {

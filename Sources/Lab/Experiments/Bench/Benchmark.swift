@@ -3,6 +3,7 @@ import SuanpanCommandSupport
 import SuanpanEmbedded
 import SuanpanFaults
 import SuanpanFiles
+import SuanpanSupervisor
 import SuanpanText
 import SuanpanWorkload
 import SuanpanWorkspace
@@ -63,6 +64,11 @@ package struct Benchmark: Sendable {
         try requireSpace(payments * Self.bytesPerPayment, for: scenario.name)
         let workspace = workspace(of: scenario.name)
         let scenario = try await scenario.withMeasuredRate(in: workspace, log: log)
+        if let cluster = scenario.cluster,
+            let warning = IdleUse(nodes: cluster.nodes, replicas: cluster.shards * cluster.replicas).warning()
+        {
+            log("  \(warning)")
+        }
         let testbed = try await Testbed.start(for: scenario, in: workspace)
         do {
             let run =

@@ -11,6 +11,9 @@ package struct Advice: Codable, Hashable, Sendable {
         package let sizes: [Resource: Double]
         /// What the busiest machine uses at the peak, after the worst loss.
         package let used: [Resource: Double]
+
+        /// The cores of all machines.
+        package var cores: Int { cluster.machines * Int(sizes[.cores] ?? 0) }
     }
 
     /// Why the busiest node cannot get a smaller share of the payments.
@@ -43,21 +46,28 @@ package struct Advice: Codable, Hashable, Sendable {
         var text: String { "at a peak of \(rate.rate) TPS" + (year.map { ", in \($0)" } ?? "") }
     }
 
-    /// The fewest machines that carry today's payments.
+    /// The TPS that the advice is for: `--peak` times `--events`.
+    package let peak: Double
+    /// The cores of the whole order, for nodes and gateways.
+    package let cores: Int
+    /// The machines with the fewest cores that carry today's payments.
     package let today: Purchase
     /// The same if the model is too low by the self-check's margin, and at the end of the planned years. `nil` = no
     /// cluster is enough.
     package let atWorst: Purchase?
     package let later: Purchase?
     package let survival: PlanRequirements.Survival
-    /// What runs out first on today's machines, and when.
-    package let resource: Resource
-    package let limit: Limit
-    /// The least share of all payments that the busiest node can have, why, and when it fills the node's event loop.
+    /// What runs out of headroom first on today's machines, and when. Sizes that were chosen to fit the load do not
+    /// count, because rounding would decide which of them is first. `nil` = `--machine` names no size.
+    package let resource: Resource?
+    package let limit: Limit?
+    /// Whether the trials limit a node before its CPU time is used up, so that it may carry more.
+    package let isLowerBound: Bool
+    /// The least share of all payments that the busiest node can have, why, and when it fills that node.
     package let largestShare: Double
     package let ceiling: Ceiling
     package let largestShard: Limit
-    /// Whether that share leaves its event loop less than the planned headroom today.
+    /// Whether that share leaves its node less than the planned headroom today.
     package let lacksHeadroom: Bool
     /// The bytes per second between the nodes at today's peak.
     package let networkBytes: Double
@@ -66,37 +76,34 @@ package struct Advice: Codable, Hashable, Sendable {
 
     package var cluster: ClusterShape { today.cluster }
 
-    /// - Parameter error: the margin of the self-check, which is below 1.
-    init(_ sizing: Sizing, error: Double) throws(NoAdvice) {
+    /// - Parameter error: the margin of the self-check. `nil` = the self-check has failed.
+    init(_ sizing: Sizing, error: Double?) throws(NoAdvice) {
         let requirements = sizing.requirements
         let options = sizing.options()
-        let worst = 1 / (1 - error)
-        func option(for growth: Double) -> Sizing.Option? {
-            let enough = options.filter { $0.advisable >= growth }
-            let fewest = enough.filter { $0.cluster.machines == enough[0].cluster.machines }
-            // Nodes cost little. So there are enough for the error too, as far as they clearly help.
-            let wanted = min(worst, 0.95 * (fewest.map(\.advisable).max() ?? 0))
-            return fewest.first { $0.advisable >= wanted }
+        // Of options with as many cores, the first has the fewest machines, and then the fewest nodes.
+        func cheapest(for growth: Double) -> (option: Sizing.Option, purchase: Purchase)? {
+            options.filter { $0.advisable >= growth }.map { (option: $0, purchase: sizing.purchase($0, for: growth)) }
+                .min { $0.purchase.cores < $1.purchase.cores }
         }
-        func purchase(for growth: Double) -> Purchase? { option(for: growth).map { sizing.purchase($0, for: growth) } }
-        guard let chosen = option(for: 1) else {
+        guard let (chosen, purchase) = cheapest(for: 1) else {
             throw Self.shortage(options.max { $0.advisable < $1.advisable }, sizing)
         }
-        today = sizing.purchase(chosen, for: 1)
-        atWorst = purchase(for: worst)
-        later = purchase(for: sizing.plannedGrowth)
+        peak = requirements.highestRate
+        today = purchase
+        atWorst = error.flatMap { cheapest(for: 1 / (1 - $0))?.purchase }
+        later = cheapest(for: sizing.plannedGrowth)?.purchase
         survival = sizing.survival
-        let first = sizing.ends(of: chosen.loads, sizes: today.sizes)[0]
-        resource = first.resource
-        limit = Limit(growth: first.growth, requirements)
+        let first = requirements.machine.sizes.isEmpty ? nil : sizing.ends(of: chosen.loads)[0]
+        resource = first?.resource
+        limit = first.map { Limit(growth: $0.growth, requirements) }
+        isLowerBound = sizing.node.isSetByTrials
         largestShare = sizing.largestShare
         ceiling = sizing.ceiling
         largestShard = Limit(growth: sizing.largestShardGrowth, requirements)
         lacksHeadroom = chosen.growth < 1
         networkBytes = sizing.networkBytes
-        gateways = sizing.record.gateway.flatMap { [today] in
-            GatewayAdvice($0, requirements, sizing.survival, machine: today.sizes)
-        }
+        gateways = sizing.record.gateway.flatMap { GatewayAdvice($0, requirements, sizing.survival) }
+        cores = purchase.cores + (gateways?.cores ?? 0)
     }
 
     private static func shortage(_ best: Sizing.Option?, _ sizing: Sizing) -> NoAdvice {
@@ -114,15 +121,22 @@ package struct Advice: Codable, Hashable, Sendable {
                 reason += ". That share is the test load's: give yours with --largest-debtor"
             }
             let events = peak > sizing.requirements.peak ? " (--peak times --events)" : ""
+            if resource == .node, sizing.node.isSetByTrials {
+                return NoAdvice(
+                    .unknown,
+                    "the trials do not show that any cluster carries \(peak.rate) TPS\(events) within "
+                        + "\(sizing.requirements.slo.name); relax --slo, or \(remedy).",
+                    "Their lower bound for any number of machines is a peak of \((growth * peak).rate) TPS\(reason).")
+            }
             return NoAdvice(
                 .failed, "\(resource.name) runs out before \(peak.rate) TPS\(events); \(remedy).",
                 "However many machines there are, that happens \(when)\(reason).")
         }
-        // A larger machine would not help if the thread runs out too.
-        guard let best, best.lastResource != .loop, sizing.largestShardGrowth >= 1 else {
-            let growth = best.flatMap { $0.lastResource == .loop ? $0.advisable : nil } ?? sizing.largestShardGrowth
-            return refusal(
-                .loop, at: growth, sizing.ceiling == .shards ? "make more shards" : "measure on faster cores")
+        // A larger machine would not help if the node of the largest shard is full too.
+        guard let best, best.lastResource != .node, sizing.largestShardGrowth >= 1 else {
+            let growth = best.flatMap { $0.lastResource == .node ? $0.advisable : nil } ?? sizing.largestShardGrowth
+            let hardware = sizing.record.cpus == nil ? "on faster hardware" : "with a higher CPU limit"
+            return refusal(.node, at: growth, sizing.ceiling == .shards ? "make more shards" : "measure \(hardware)")
         }
         let remedy =
             best.lastResource == .diskSpeed

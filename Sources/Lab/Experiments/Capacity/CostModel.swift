@@ -10,6 +10,10 @@ package struct NodeWork: Codable, Hashable, Sendable {
 
     var held: Double { led + followed }
 
+    static func * (work: NodeWork, factor: Double) -> NodeWork {
+        NodeWork(led: work.led * factor, followed: work.followed * factor, replicated: work.replicated * factor)
+    }
+
     /// The work of each node.
     ///
     /// - Parameters:
@@ -73,10 +77,6 @@ package struct CostModel: Codable, Hashable, Sendable {
     /// In bytes. A leader sends `peerBytes.perLeader` to each of its followers.
     package let logBytes: Cost
     package let peerBytes: Cost
-    /// The most rounds per second of a node in the fitted trials.
-    package let rounds: Double
-    /// The cores that all nodes together could have there, beside load and banks. `nil` = they ran on other machines.
-    package let sharedCores: Double?
 
     /// Fits the model to the upper rates of the whole cluster. `nil` if it has sustained fewer than two rates.
     package init?(_ record: PlanRecord) {
@@ -91,23 +91,16 @@ package struct CostModel: Codable, Hashable, Sendable {
         loop = Cost(nodes, \.loop, led: \.led)
         logBytes = Cost(nodes, \.logBytes) { _ in 0 }
         peerBytes = Cost(nodes, \.peerBytes, led: \.replicated)
-        rounds = nodes.map(\.rounds).max() ?? 0
-        let available = (nodes.map(\.use.cores) + trials.map(\.spareCores)).reduce(0, +) / Double(trials.count)
-        sharedCores = record.isElsewhere ? nil : available
     }
 
-    /// What the nodes of a cluster use where the model was fitted. Their rounds get the cores that the payments leave.
-    package func use(for cluster: [NodeWork]) -> [NodeUse] {
-        let forPayments = cluster.reduce(0) { $0 + cores.of(rounds: 0, held: $1.held, led: $1.led) }
-        let left = max(0, (sharedCores ?? .infinity) - forPayments) / Double(cluster.count)
-        let rounds = cores.perRound * rounds > left ? left / cores.perRound : rounds
-        return cluster.map { work in
-            NodeUse(
-                cores: cores.of(rounds: rounds, held: work.held, led: work.led),
-                loop: min(1, loop.of(rounds: rounds, held: work.held, led: work.led)),
-                logBytes: logBytes.of(rounds: rounds, held: work.held),
-                peerBytes: peerBytes.of(rounds: rounds, held: work.held, led: work.replicated))
-        }
+    /// What a node should have used for the payments and the rounds that it had in a trial.
+    func use(for node: Trial.Node) -> NodeUse {
+        let (rounds, work) = (node.rounds, node.work)
+        return NodeUse(
+            cores: cores.of(rounds: rounds, held: work.held, led: work.led),
+            loop: min(1, loop.of(rounds: rounds, held: work.held, led: work.led)),
+            logBytes: logBytes.of(rounds: rounds, held: work.held),
+            peerBytes: peerBytes.of(rounds: rounds, held: work.held, led: work.replicated))
     }
 }
 

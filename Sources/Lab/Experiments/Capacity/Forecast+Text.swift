@@ -56,30 +56,66 @@ extension Forecast {
 
     /// What to order, or why there is no advice.
     var needs: [String] {
-        guard let advice else { return refusal?.lines ?? [] }
+        guard let advice else { return (refusal?.lines ?? []) + (record.isComplete ? [distance] : []) }
         let cluster = advice.cluster
-        return [
-            "You need \(cluster.machines.counted("machine")), each with \(advice.today.sizes.text).",
-            "\(advice.resource.name.sentence) runs out of headroom first: \(advice.limit.text).",
-            "Run \(cluster.nodesPerMachine.counted("node")) on each, with \(cluster.shardsText).",
-            gateways(of: advice),
-        ]
+        var lines = [order(advice), distance]
+        if advice.lacksHeadroom {
+            let (headroom, verb) = ((1 - Sizing.usable).wholePercent, advice.isLowerBound ? "is known to" : "can")
+            lines.append(
+                "This order cannot carry the peak with \(headroom) of headroom, and no larger one \(verb): the node of "
+                    + "the largest shard is too full.")
+        }
+        if let check, !check.hasPassed {
+            lines.append(
+                "The self-check is \(check.worst.error.wholePercent) off, so the sizes are uncertain. The trials have "
+                    + "carried this peak.")
+        }
+        if advice.isLowerBound, let rate = advice.today.sizes[.node] {
+            lines.append(
+                "\(curve.bottleneck == .latency ? "Latency ended the trials, so they" : "The trials") limit a node to "
+                    + "leading \(rate.rate) TPS. That is a lower bound: fewer nodes may do.")
+        }
+        if let resource = advice.resource, let limit = advice.limit {
+            lines.append("\(resource.name.sentence) runs out of headroom first: \(limit.text).")
+        }
+        let nodes = "Run \(cluster.nodesPerMachine.counted("node")) on each machine, with \(cluster.shardsText)."
+        return lines + [nodes, gateways(of: advice)]
+    }
+
+    /// One sentence with everything to buy, and the peak that it is for.
+    private func order(_ advice: Advice) -> String {
+        let events = requirements.events
+        let origin = events == 1 ? "" : " (--peak \(Readable.whole(requirements.peak)) times --events \(events.plain))"
+        return "For a peak of \(Readable.whole(advice.peak)) TPS\(origin) within \(requirements.slo.name), you need "
+            + "\(advice.cores.counted("core")): \(advice.cluster.machines.counted("machine")) for the nodes, each with "
+            + "\(advice.today.sizes.text)\(advice.gateways.map { "; \($0.text)" } ?? "")."
+    }
+
+    private var distance: String {
+        guard let latency = record.latency.map(Readable.milliseconds) else {
+            if record.isElsewhere { return "The trials had the real distances between this cluster's nodes." }
+            let remedy = record.dirOption == nil ? "measure with --latency" : "this cluster has none"
+            return "No distance between the cities was assumed: \(remedy)."
+        }
+        return record.isElsewhere
+            ? "The trials had this cluster's real latency between the cities: up to \(latency) one way."
+            : "The trials had a simulated latency of \(latency) between the cities, one way."
     }
 
     private func gateways(of advice: Advice) -> String {
         guard requirements.httpsShare > 0 else { return "No gateways are counted: no payment comes over HTTPS." }
-        guard let gateways = advice.gateways else {
+        guard advice.gateways != nil else {
             return "Gateways are not counted, because this run has measured none. If payments come over HTTPS, measure "
                 + "again with --https."
         }
-        return "If \(requirements.httpsShare.percent) of the payments come over HTTPS "
-            + "(\(requirements.bulkShare.percent) of them in bulk), add \(gateways.text)"
+        return "The gateways are for \(requirements.httpsShare.percent) of the payments over HTTPS, "
+            + "\(requirements.bulkShare.percent) of them in bulk."
     }
 
     /// The nodes' machines: how full they are, and what an error or growth would change.
     var sizes: (header: [String], rows: [[String]])? {
         guard let advice else { return nil }
-        let columns = Resource.forSale + [.loop]
+        let columns = Resource.forSale + [.node]
         let today = advice.today
         func cells(_ amounts: [Resource: Double]) -> [String] { columns.map { amounts[$0].map($0.cell) ?? "" } }
         func row(_ name: String, _ purchase: Advice.Purchase) -> [String] {
@@ -88,25 +124,31 @@ extension Forecast {
         let shares = columns.map { ((today.used[$0] ?? 0) / (today.sizes[$0] ?? 1)).wholePercent }
         var rows = [row("today", today), ["  used", "", ""] + cells(today.used), ["  how full", "", ""] + shares]
         for case (let name, let purchase?) in outlook(of: advice) { rows.append(row(name, purchase)) }
-        return (["", "machines", "nodes"] + Resource.forSale.map(\.rawValue) + ["thread"], rows)
+        return (["", "machines", "nodes"] + Resource.forSale.map(\.rawValue) + ["node TPS"], rows)
     }
 
     private func outlook(of advice: Advice) -> [(name: String, purchase: Advice.Purchase?)] {
         let year = WallTime(milliseconds: requirements.date).year + requirements.years
         let later = requirements.growth > 0 ? [("in \(year)", advice.later)] : []
-        return [("with \((check?.margin ?? 0).wholePercent) error", advice.atWorst)] + later
+        guard let check, check.hasPassed else { return later }
+        return [("with \(check.margin.wholePercent) error", advice.atWorst)] + later
     }
 
     var remarks: [String] {
         guard let advice else { return [] }
         var lines = [
             "More machines do not lift one limit: \(advice.ceiling.text(share: advice.largestShare)). That fills a "
-                + "node's thread \(advice.largestShard.text)."
+                + "node \(advice.largestShard.text)\(advice.isLowerBound ? " (a lower bound)" : "")."
         ]
-        if advice.lacksHeadroom { lines.append("That leaves less headroom than is assumed below: try faster cores.") }
+        if advice.cluster.nodes > record.cluster.nodes, curve.best?.rate ?? 0 >= advice.peak {
+            lines.append(
+                "The \(record.cluster.nodes.counted("measured node")) carried this peak. The further ones are for the "
+                    + "assumptions below, and for a node that wins every election after a loss.")
+        }
         let beyond = outlook(of: advice).filter { $0.purchase == nil }.map(\.name)
         if !beyond.isEmpty {
-            lines.append("No number of such machines is enough \(beyond.joined(separator: ", or ")).")
+            let enough = advice.isLowerBound ? "shown to be enough" : "enough"
+            lines.append("No number of such machines is \(enough) \(beyond.joined(separator: ", or ")).")
         }
         if advice.cluster.cities > 1 {
             lines.append("At today's peak, \(Resource.network.cell(advice.networkBytes)) flow between the cities.")
@@ -137,15 +179,24 @@ extension Forecast {
                     + "\(gateway.bulk.microseconds) in bulk."
             )
         }
-        guard let probes = check?.probes, !probes.isEmpty else { return lines }
+        guard let check else { return lines }
         guard isSLOChecked else {
             return lines + ["Self-check: the capacity was tried only for the SLO of the run, not for this one."]
         }
+        let scalings = check.scalings.map { scaling in
+            let figure = scaling.capacity
+            return
+                "Self-check: \(2 * record.cluster.nodes) nodes\(scaling.loss == .nothing ? "" : " with \(scaling.loss.name)") "
+                + "were predicted to carry \(figure.predicted.rate) TPS, and carried "
+                + "\(scaling.isLowerBound ? "at least " : "")\(figure.measured.rate)."
+        }
+        let probes = check.probes
+        guard !probes.isEmpty else { return lines + scalings }
         let results = probes.map {
             "\($0.hasPassed ? "met" : "missed") at \($0.factor.rounded(places: 2).plain)"
         }
         let predicted = "the predicted \((record.fittedCurve(record.loss).capacity ?? 0).rate) TPS"
-        return lines + ["Self-check: SLO \(results.joined(separator: ", ")) times \(predicted)."]
+        return lines + ["Self-check: SLO \(results.joined(separator: ", ")) times \(predicted)."] + scalings
     }
 
     var assumptions: [String] {
@@ -156,8 +207,9 @@ extension Forecast {
             "\(requirements.retainedDays.counted("closed day")) kept", "\(Sizing.usable.percent) utilisation",
             "cores and disks like the measured ones",
             "\(Fixed(StorageCost.fullLeader * 1e6, 1)) µs more a payment for the leader of a full shard",
-            "banks\(record.isElsewhere ? "" : " and distances") take no time",
+            "banks \(record.isElsewhere ? "" : "are next to the nodes, and ")take no time",
         ]
+        if let cpus = record.cpus { parts.append("each node may use \(cpus.counted("core"))") }
         if advice.gateways != nil { parts.append("banks authorise and read events over the binary protocol") }
         if requirements.largestDebtor != nil, advice.ceiling == .debtor {
             parts.append("the largest debtor is pinned to a shard of its own")

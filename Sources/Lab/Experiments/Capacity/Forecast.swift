@@ -1,4 +1,5 @@
 import SuanpanReports
+import SuanpanText
 
 /// What follows from the measurements of a plan, for given requirements.
 package struct Forecast: Sendable {
@@ -38,13 +39,14 @@ package struct Forecast: Sendable {
     }
 
     /// An advice is `unknown` if no trial has checked a part of the question: its SLO, the gateways that it asks for,
-    /// or the peak on a running cluster.
+    /// or the peak on a running cluster. It is also `unknown` after a failed self-check.
     package var verdict: Verdict {
         // What the user's own machines have shown counts for more than the model.
         if hasCarriedPeak == false { return .failed }
         let lacksGateway = record.gateway == nil && requirements.https ?? 0 > 0
         let lacksPeak = record.dirOption != nil && hasCarriedPeak == nil
-        return refusal?.verdict ?? (isSLOChecked && !lacksGateway && !lacksPeak ? .valid : .unknown)
+        let isChecked = isSLOChecked && check?.hasPassed == true && !lacksGateway && !lacksPeak
+        return refusal?.verdict ?? (isChecked ? .valid : .unknown)
     }
 
     var isSLOChecked: Bool { requirements.slo == record.requirements.slo }
@@ -61,12 +63,13 @@ package struct Forecast: Sendable {
         guard record.isComplete else {
             throw NoAdvice(.unknown, "the run ended before its self-check; run the plan again.")
         }
-        guard let best = curve.best else { throw noTrialPassed }
-        guard let model, let check, !check.probes.isEmpty, check.runs.allSatisfy({ $0.cores.measured > 0 }) else {
-            throw NoAdvice(.unknown, "too few trials passed for a self-check; measure with another --slo.")
+        guard let best = curve.best else { throw lightLoadMisses }
+        guard let model, let check, !check.runs.isEmpty, check.runs.allSatisfy({ $0.cores.measured > 0 }) else {
+            throw NoAdvice(.unknown, "too few trials passed for a self-check; measure again with this --slo.")
         }
         let worst = check.worst
-        guard worst.error <= SelfCheck.tolerance else {
+        // A peak that the trials have carried with headroom needs no extrapolation.
+        guard check.hasPassed || requirements.highestRate <= Sizing.usable * best.rate else {
             throw NoAdvice(
                 .unknown,
                 "the self-check is \(worst.error.wholePercent) off; try a quiet machine or a longer --for.",
@@ -75,7 +78,9 @@ package struct Forecast: Sendable {
         guard record.cluster.replicas > 1 || requirements.survive ?? .nothing == .nothing else {
             throw NoAdvice(.unknown, "this cluster shows nothing about replication; measure without --dir.")
         }
-        return try Advice(Sizing(record, requirements, model, curve, best: best), error: check.margin)
+        let node = NodeCapacity(record, curve, model, extrapolates: check.hasPassed)
+        return try Advice(
+            Sizing(record, requirements, model, node: node), error: check.hasPassed ? check.margin : nil)
     }
 
     /// Whether the running cluster has met the SLO at today's peak. `nil` = no trial has shown either.
@@ -89,6 +94,7 @@ package struct Forecast: Sendable {
             let isRefuted = atPeak.count > 1 && !atPeak.contains(where: curve.slo.isMet)
             return isRefuted || !isLossTried || !isDebtorTried ? nil : true
         }
+        if curve.trials.contains(where: { $0.rate >= peak && curve.slo.isMet(in: $0) }) { return nil }
         // The cluster may carry the peak with a smaller debtor than the trials had.
         if record.largestDebtor ?? 0 > requirements.largestDebtor ?? 0 { return nil }
         if survival == .machine, curve.loss == .city, record.cluster.machines > record.cluster.cities { return nil }
@@ -126,13 +132,19 @@ package struct Forecast: Sendable {
             && record.cluster.nodes >= advice.cluster.nodes
     }
 
-    private var noTrialPassed: NoAdvice {
-        var lenient = requirements.slo
-        lenient.milliseconds = .infinity
-        guard let latency = curve.trials.filter(lenient.isMet).map({ $0.latency(lenient.quantile) }).min() else {
-            return NoAdvice(.failed, "payments failed in every trial; 'suanpan load' shows why.")
+    /// Names an SLO that the lightly loaded cluster has kept with headroom.
+    private var lightLoadMisses: NoAdvice {
+        let (slo, latency) = (requirements.slo, curve.lightLatency)
+        guard curve.within(milliseconds: .infinity).best != nil, latency.isFinite else {
+            return NoAdvice(.failed, "payments failed even under a light load; 'suanpan load' shows why.")
         }
-        let looser = "\(lenient.quantile.rawValue)=\((4 * latency + 1).roughRate)ms"
-        return NoAdvice(.failed, "no trial met \(requirements.slo.name); try --slo \(looser), or a faster machine.")
+        let step = latency < 100 ? 5.0 : 50
+        var looser = (max(latency, slo.milliseconds) / Sizing.usable / step).rounded(.up) * step
+        while looser.isFinite, curve.within(milliseconds: looser).best == nil { looser *= 2 }
+        let quantile = slo.quantile.rawValue
+        return NoAdvice(
+            .failed, "even a light load misses \(slo.name); try --slo \(quantile)=\(looser.plain)ms.",
+            "Under a light load, the \(quantile) reached \(Readable.milliseconds(latency)). More machines do not lower it."
+        )
     }
 }

@@ -16,16 +16,13 @@ package struct GatewayAdvice: Codable, Hashable, Sendable {
     package let sizes: [Resource: Double]
     /// The machines of all sets. `nil` = `--machine` does not say how large they are.
     package let machines: Int?
+    /// The cores of all sets. Those of whole machines count, if `--machine` names them.
+    package let cores: Int
     /// What the message store holds when it begins to delete. All gateways share it.
     package let storeBytes: Double
 
     /// `nil` if no payment comes over HTTPS.
-    ///
-    /// - Parameter machine: the sizes of the machines that are advised for the nodes.
-    init?(
-        _ cost: GatewayCost, _ requirements: PlanRequirements, _ survival: PlanRequirements.Survival,
-        machine: [Resource: Double]
-    ) {
+    init?(_ cost: GatewayCost, _ requirements: PlanRequirements, _ survival: PlanRequirements.Survival) {
         let (share, bulk) = (requirements.httpsShare, requirements.bulkShare)
         guard share > 0 else { return nil }
         let cores = share * requirements.highestRate * (bulk * cost.bulk + (1 - bulk) * cost.single)
@@ -33,18 +30,21 @@ package struct GatewayAdvice: Codable, Hashable, Sendable {
         let count = max(1, (cores / Sizing.usable).rounded(.up))
         let (memory, disk) = (count * cost.residentBytes, kept * cost.eventBytes)
         let used: [Resource: Double] = [.cores: cores, .memory: memory, .disk: disk]
-        let filled = machine.reduce(0.0) { max($0, (used[$1.key] ?? 0) / $1.value) }
+        let filled = requirements.machine.sizes.reduce(0.0) { max($0, (used[$1.key] ?? 0) / $1.value) }
         let sets = survival == .nothing ? 1 : survival == .both ? 3 : 2
         self.sets = sets
         gateways = Int(count)
         sizes = [.cores: count, .memory: Resource.memory.size(for: memory), .disk: Resource.disk.size(for: disk)]
-        machines = requirements.machine.sizes.isEmpty ? nil : sets * max(1, Int((filled / Sizing.usable).rounded(.up)))
+        let forSet = max(1, Int((filled / Sizing.usable).rounded(.up)))
+        machines = requirements.machine.sizes.isEmpty ? nil : sets * forSet
+        self.cores = sets * (requirements.machine.cores.map { $0 * forSet } ?? Int(count))
         storeBytes = kept * cost.messageBytes
     }
 
+    /// The gateways' part of the order.
     var text: String {
-        "\(sets.counted("set")) of \(gateways.counted("gateway")). A set needs \(sizes.text)"
-            + (machines.map { ": \($0.counted("more machine")) in all" } ?? "")
-            + ". The message store grows to \(storeBytes.bytes) in \(Self.days) days."
+        (machines.map { "\($0.counted("more machine")) for " } ?? "")
+            + "\(sets.counted("set")) of \(gateways.counted("gateway")), a set with \(sizes.text); and "
+            + "\(storeBytes.bytes) for \(Self.days) days of their messages"
     }
 }

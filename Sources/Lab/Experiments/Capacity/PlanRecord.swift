@@ -15,6 +15,10 @@ package struct PlanRecord: Codable, Hashable, Sendable {
     package var dirOption: String?
     /// Whether the nodes ran on other machines than the load. Otherwise they all shared one disk.
     package var isElsewhere = false
+    /// The longest one-way latency between two cities in milliseconds, simulated or real. `nil` = there was none.
+    package var latency: Double?
+    /// The cores that each node could use. `nil` = no limit is known.
+    package var cpus: Double?
     package var mix = LoadMix.clearing
     /// The share of all payments that the largest debtor has paid in the curves. `nil` = as usual.
     package var largestDebtor: Double?
@@ -41,12 +45,21 @@ package struct PlanRecord: Codable, Hashable, Sendable {
 
     /// - Parameter slo: `nil` = the SLO of the run.
     package func curve(_ loss: Trial.Loss, _ slo: ServiceLevelObjective? = nil) -> Curve {
-        Curve(trials, loss: loss, slo ?? requirements.slo)
+        Curve(trials.filter(\.purpose.isUsual), loss: loss, slo ?? requirements.slo, cpus: cpus)
     }
 
+    /// The curve after the measured loss, without a limit for the latency. It shows what ends the throughput.
+    var throughputCurve: Curve { curve(loss).within(milliseconds: .infinity) }
+
+    /// The share of the payments that each shard has decided. An overloaded trial would distort them.
+    var shares: [Double] { (throughputCurve.best ?? throughputCurve.top)?.shares ?? [] }
+
     /// The curve without the trials that check it. Its capacity is the prediction.
-    package func fittedCurve(_ loss: Trial.Loss) -> Curve {
-        Curve(trials.filter { $0.purpose == .curve }, loss: loss, requirements.slo)
+    package func fittedCurve(_ loss: Trial.Loss) -> Curve { curve(loss, of: .curve) }
+
+    /// The curve of the trials with one purpose, judged by the SLO of the run.
+    func curve(_ loss: Trial.Loss, of purpose: Trial.Purpose) -> Curve {
+        Curve(trials.filter { $0.purpose == purpose }, loss: loss, requirements.slo, cpus: cpus)
     }
 
     /// Older programs stored a machine even if nobody had named one.
@@ -80,6 +93,8 @@ package struct PlanRecord: Codable, Hashable, Sendable {
         let own = [
             "nodes": "\(cluster.nodes)", "shards": cluster.shardsText, "mix": mix.rawValue,
             "largest debtor": largestDebtor?.percent ?? "usual",
+            "latency between cities": latency.map(Readable.milliseconds) ?? "none",
+            "CPU limit of a node": cpus?.counted("core") ?? "none",
             "SLO": "\(requirements.slo.name), \(requirements.slo.errors.percent) errors",
         ]
         return conditions.merging(own) { $1 }

@@ -20,12 +20,16 @@ package protocol TrialCluster: AnyObject {
 /// ```
 /// maximum rate ──▶ curve ──▶ uneven loads, hot shard ──▶ a city is lost: curve
 ///              ──▶ another rate, 0.8 and 1.25 × capacity ──▶ the peak, or twice as many nodes
+///              ──▶ under a CPU limit: both curves of those nodes
 /// ```
 package final class PlanRun {
-    /// The rates of a curve, as multiples of the maximum rate.
-    private static let steps = [0.2, 0.4, 0.6, 0.8, 1.0]
-    /// A run has about 25 trials, two of a gateway, with their warm-ups and the starts of clusters between them.
-    static let trialsPerBudget = 36.0
+    /// The rates of a curve, as multiples of the maximum rate. Three are light, so that no single trial decides whether
+    /// the SLO can be kept at all.
+    private static let steps = [0.05, 0.1, 0.2, 0.4, 0.6, 0.8, 1.0]
+    /// The rates for twice as many nodes, as multiples of the measured capacity.
+    private static let scalingSteps = [1.0, 1.5, 2.0]
+    /// A run has about 30 trials, two of a gateway, with their warm-ups and the starts of clusters between them.
+    static let trialsPerBudget = 42.0
 
     /// After an error or an interruption, this has what is known so far.
     package private(set) var record: PlanRecord
@@ -50,54 +54,68 @@ package final class PlanRun {
         }
         log("[2/4] the curve with all nodes, around \(maximum.rate) TPS")
         log(Table.row(Trial.columns))
-        if let whole = try await measureCurve(.nothing, around: maximum) {
+        try await measureCurve(.nothing, at: Self.steps.map { $0 * maximum })
+        // If the SLO cannot be kept, the model is still measured, so that the result can answer for another SLO.
+        if let whole = record.curve(.nothing).capacity ?? record.curve(.nothing).top?.rate {
             let hot = hotRate(capacity: whole)
             for factor in [0.9, 1.2] { try await run(.uneven, at: factor * hot) }
             try await run(.hotShard, at: hot)
             log("[3/4] the curve after a loss")
             let loss = try await cluster.lose()
-            if let capacity = loss == .nothing ? whole : try await measureCurve(loss, around: maximum) {
-                log("[4/4] the self-check: runs that the model has not seen")
-                try await check(capacity)
-                try await tryPeak(on: record.curve(loss))
-                // More nodes on the same cores leave less for each.
-                try await run(try await cluster.doubleNodes() ? .moreNodes : .otherRate, at: 0.45 * whole)
-            }
+            if loss != .nothing { try await measureCurve(loss, at: Self.steps.map { $0 * maximum }) }
+            log("[4/4] the self-check: runs that the model has not seen")
+            if let capacity = record.curve(loss).capacity { try await check(capacity) }
+            try await tryPeak(on: record.curve(loss))
+            let isDoubled = try await cluster.doubleNodes()
+            // More nodes on the same cores leave less for each.
+            try await run(isDoubled ? .moreNodes : .otherRate, at: 0.45 * whole)
+            if isDoubled, record.cpus != nil { try await measureScaling() }
         }
         record.isComplete = true
     }
 
     /// A rate that one shard should carry alone. If its leader has a core to spare, it is more than any node has led.
     private func hotRate(capacity: Double) -> Double {
-        let busiest = record.curve(.nothing).best?.nodes.max { $0.work.led < $1.work.led }
-        return min(0.6 * capacity, busiest.map { max(1, $0.work.led) / max($0.use.loop, 0.1) } ?? .infinity)
+        let curve = record.curve(.nothing)
+        let busiest = (curve.best ?? curve.top)?.nodes.max { $0.work.led < $1.work.led }
+        let allowed = min(1, record.cpus ?? 1)
+        return min(0.6 * capacity, busiest.map { allowed * max(1, $0.work.led) / max($0.use.loop, 0.1) } ?? .infinity)
     }
 
-    /// Returns the capacity. `nil` = no trial has passed.
-    private func measureCurve(_ loss: Trial.Loss, around maximum: Double) async throws -> Double? {
-        for step in Self.steps { try await run(.curve, at: step * maximum) }
+    /// Only under a CPU limit can more nodes on one machine show that they carry more.
+    private func measureScaling() async throws {
+        for loss in [Trial.Loss.nothing, record.loss] {
+            guard let capacity = record.curve(loss).capacity else { continue }
+            if loss != .nothing { _ = try await cluster.lose() }
+            try await measureCurve(loss, of: .scaling, at: Self.scalingSteps.map { $0 * capacity })
+        }
+    }
+
+    private func measureCurve(_ loss: Trial.Loss, of purpose: Trial.Purpose = .curve, at rates: [Double]) async throws {
+        var curve: Curve { record.curve(loss, of: purpose) }
+        // One stall can spoil a trial. So a curve ends only at a rate that has missed the SLO twice.
+        func repeatEnd() async throws {
+            while let end = curve.end, curve.trials.count(where: { $0.rate == end.rate }) == 1 {
+                try await run(purpose, at: end.rate)
+            }
+        }
+        for rate in rates { try await run(purpose, at: rate) }
         // Further trials find the end of the curve, or narrow it down.
         for _ in 0..<4 {
-            if Self.nextRate(on: record.curve(loss)) == nil { try await repeatEnd(loss) }
-            guard let rate = Self.nextRate(on: record.curve(loss)) else { break }
-            try await run(.curve, at: rate)
+            if Self.nextRate(on: curve) == nil { try await repeatEnd() }
+            guard let rate = Self.nextRate(on: curve) else { break }
+            try await run(purpose, at: rate)
         }
-        try await repeatEnd(loss)
-        log(record.curve(loss).text)
-        return record.curve(loss).capacity
-    }
-
-    /// One stall can spoil a trial. So a curve ends only at a rate that has missed the SLO twice.
-    private func repeatEnd(_ loss: Trial.Loss) async throws {
-        while case let curve = record.curve(loss), let end = curve.end,
-            curve.trials.count(where: { $0.rate == end.rate }) == 1
-        {
-            try await run(.curve, at: end.rate)
-        }
+        try await repeatEnd()
+        log(curve.text)
     }
 
     private static func nextRate(on curve: Curve) -> Double? {
-        guard let best = curve.best else { return curve.end.map { $0.rate / 2 } }
+        guard let best = curve.best else {
+            // A lower rate can help only if no trial has had a light load.
+            let isLight = curve.lightTrials.count > 2 && curve.top != nil
+            return isLight ? nil : curve.end.map { $0.rate / 2 }
+        }
         guard let end = curve.end else { return 1.25 * best.rate }
         return end.rate > 1.2 * best.rate ? curve.capacity : nil
     }

@@ -23,6 +23,9 @@ package final class PlanStage: TrialCluster {
     /// About how many payments the cluster has decided.
     private var payments = 0.0
     private var index: StorageCost.Index?
+    /// As in `PlanRecord`.
+    private let latency: Double?
+    private let cpus: Double?
 
     /// Fills in a `PlanRecord`. After an error or an interruption, it has what is known so far. No process or
     /// fault stays behind. The files of a cluster stay only if it has failed, because its logs say why.
@@ -58,6 +61,10 @@ package final class PlanStage: TrialCluster {
             }
         }
         let stage = try await PlanStage(for: record, in: workspace, log: log)
+        var record = record
+        record.isElsewhere = stage.testbed.isElsewhere
+        record.conditions["machine"] = record.isElsewhere ? Host.elsewhere : Host.machine
+        (record.latency, record.cpus) = (stage.latency, stage.cpus)
         let run = PlanRun(record, on: stage, budget: budget, log: log)
         var failure: (any Error)?
         do {
@@ -69,8 +76,6 @@ package final class PlanStage: TrialCluster {
         await stage.end(keepsFiles: failure != nil && !Task.isShuttingDownGracefully)
         var result = run.record
         result.index = stage.index
-        result.isElsewhere = stage.testbed.isElsewhere
-        result.conditions["machine"] = result.isElsewhere ? Host.elsewhere : Host.machine
         return (result, failure)
     }
 
@@ -86,12 +91,19 @@ package final class PlanStage: TrialCluster {
             testbed = try await Testbed.attach(to: workspace, log: log)
             let children = try await testbed.supervisor.children()
             earlierBanks = children.first { $0.isRunning && $0.name == Child.banks().name }?.child
+            let status = try await testbed.status()
+            let simulated = testbed.topology.withUsedDistances.distances.map { Double($0.milliseconds) }.max()
+            latency = testbed.isElsewhere ? status.latencyBetweenCities : simulated
+            cpus = status.cpuLimit?.cpus
             return
         }
+        (latency, cpus) = (record.latency, record.cpus)
         var cluster = Scenario.Cluster()
         cluster.nodes = record.cluster.nodes
         cluster.sites = "\(record.cluster.cities)x1"
         cluster.shards = record.cluster.shards
+        cluster.latency = record.latency.map { UInt32($0) }
+        cluster.cpus = record.cpus
         scenario.cluster = cluster
         log("making a cluster of \(cluster.nodes) nodes in \(workspace.root)")
         testbed = try await Testbed.start(for: scenario, in: workspace)
@@ -123,10 +135,21 @@ package final class PlanStage: TrialCluster {
 
     // MARK: - Trials
 
+    /// With too many payments in flight, authorisation requests would time out in the queues of a slow cluster. With
+    /// too few, a distance or a slow disk would set the rate. So their number doubles while that clearly raises the rate.
     package func maximumRate(seconds: Double) async throws -> Double {
+        var maximum = 0.0
+        for inFlight in (0..<6).map({ 8_192 << $0 }) {
+            let rate = try await rate(inFlight: inFlight, seconds: seconds)
+            guard rate > 1.5 * maximum else { break }
+            maximum = rate
+        }
+        return maximum
+    }
+
+    private func rate(inFlight: Int, seconds: Double) async throws -> Double {
         var experiment = try await experiment(at: nil, seconds: seconds)
-        // With more in flight, authorisation requests would time out in the queues of a slow cluster.
-        experiment.scenario.load.inFlight = 8_192
+        experiment.scenario.load.inFlight = inFlight
         // A busy machine may decide nothing for seconds. So the load continues until it has a rate, or is hopeless.
         experiment.scenario.load.payments = 1_000
         experiment.isOver = { $0.tenths.last?.end ?? 0 > seconds + 60 }
@@ -256,5 +279,21 @@ package final class PlanStage: TrialCluster {
         return .configuration(
             "the disk of \(testbed.isElsewhere ? "a node" : workspace.root) is too small for the next trial: "
                 + "\(free.bytes) are free, and \(needed.bytes) are needed. Free space, or shorten --for")
+    }
+}
+
+extension ClusterStatus {
+    /// Half the round trip between the two cities that are farthest apart, in milliseconds. The shortest round trip
+    /// between their nodes counts, because the others include waiting. `nil` = there is only one city.
+    fileprivate var latencyBetweenCities: Double? {
+        var shortest: [Set<String>: Double] = [:]
+        for node in nodes {
+            for link in node.speed?.links ?? [] {
+                guard let city = nodes.first(where: { $0.id == NodeID(link.peer) })?.city, city != node.city
+                else { continue }
+                shortest[[node.city, city]] = min(link.roundTripMs, shortest[[node.city, city]] ?? .infinity)
+            }
+        }
+        return shortest.values.max().map { $0 / 2 }
     }
 }

@@ -1,15 +1,16 @@
 import SuanpanText
 
-/// What can run out on a machine when payments grow. Amounts are in cores, bytes, or bytes per second.
+/// What can run out on a machine when payments grow. Amounts are in cores, bytes, or bytes per second. That of `node`
+/// is the TPS that a node would lead if it were as full, and followed no shard.
 package enum Resource: String, CaseIterable, Codable, CodingKeyRepresentable, Sendable {
-    case loop, cores, memory, disk, network, diskSpeed
+    case node, cores, memory, disk, network, diskSpeed
 
     /// Those of which a buyer chooses the size. The others are as measured.
     static let forSale = [cores, memory, disk, network]
 
     var name: String {
         switch self {
-        case .loop: "a node's thread"
+        case .node: "a node's capacity"
         case .cores: "CPU"
         case .memory: "memory"
         case .disk: "disk space"
@@ -21,7 +22,8 @@ package enum Resource: String, CaseIterable, Codable, CodingKeyRepresentable, Se
     /// An amount in a table.
     func cell(_ amount: Double) -> String {
         switch self {
-        case .loop, .cores: amount.rounded(places: amount < 1 ? 2 : 1).plain
+        case .node: amount.rate
+        case .cores: amount.rounded(places: amount < 1 ? 2 : 1).plain
         case .memory, .disk: amount.bytes
         case .network: "\((amount * 8 / 1e6).rate) Mbit/s"
         case .diskSpeed: "\((amount / 1e6).rate) MB/s"
@@ -35,10 +37,12 @@ package enum Resource: String, CaseIterable, Codable, CodingKeyRepresentable, Se
 
     /// The smallest usual size that holds this amount with headroom.
     func size(for amount: Double) -> Double {
+        // A node's log has a thread of its own.
+        if self == .cores { return max(2, (amount / Sizing.usable).rounded(.up)) }
         let (steps, base): ([Double], Double) =
-            self == .cores || self == .memory ? ([1, 1.5], 2) : ([1, 1.5, 2, 2.5, 3, 4, 5, 6, 8], 10)
-        // A node's log has a thread of its own, and of the rest hardly anything smaller is sold.
-        var unit = self == .cores ? 2 : self == .network ? 100e6 / 8 : self == .memory ? 2e9 : 10e9
+            self == .memory ? ([1, 1.5], 2) : ([1, 1.5, 2, 2.5, 3, 4, 5, 6, 8], 10)
+        // Hardly anything smaller is sold.
+        var unit = self == .network ? 100e6 / 8 : self == .memory ? 2e9 : 10e9
         while true {
             if let step = steps.first(where: { $0 * unit * Sizing.usable >= amount }) {
                 return step * unit

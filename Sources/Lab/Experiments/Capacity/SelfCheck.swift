@@ -35,17 +35,26 @@ package struct SelfCheck: Codable, Hashable, Sendable {
         var error: Double { hasPassed == (factor < 1) ? 0 : abs(1 / factor - 1) }
     }
 
-    /// With a larger error, there is no advice.
+    /// The TPS that twice as many nodes carry within the SLO of the run, each under the same CPU limit.
+    package struct Scaling: Codable, Hashable, Sendable {
+        package let loss: Trial.Loss
+        package let capacity: Figure
+        /// Whether something else than the nodes has ended the measurement.
+        package let isLowerBound: Bool
+    }
+
+    /// With a larger error, the model is not trusted beyond the measured rates.
     static let tolerance = 0.5
     /// The capacity is tried at so many times the prediction, and at the inverse of that.
     static let probeFactor = 1.25
 
     package let runs: [Run]
     package let probes: [Probe]
+    package let scalings: [Scaling]
 
     package init(_ record: PlanRecord, _ model: CostModel) {
         runs = record.trials.filter { [.otherRate, .hotShard, .moreNodes].contains($0.purpose) }.map { trial in
-            let predicted = model.use(for: trial.nodes.map(\.work))
+            let predicted = trial.nodes.map(model.use)
             let measured = trial.nodes.map(\.use)
             func busiest(_ part: (NodeUse) -> Double) -> Figure {
                 Figure(predicted: predicted.map(part).max() ?? 0, measured: measured.map(part).max() ?? 0)
@@ -65,13 +74,27 @@ package struct SelfCheck: Codable, Hashable, Sendable {
         probes = Dictionary(grouping: tried, by: \.rate).sorted { $0.key < $1.key }.compactMap { rate, trials in
             curve.capacity.map { Probe(factor: rate / $0, hasPassed: trials.contains(where: curve.slo.isMet)) }
         }
+        let measured = record.curve(record.loss)
+        let node = NodeCapacity(record, measured, model, extrapolates: true)
+        scalings = Trial.Loss.allCases.compactMap { loss in
+            let scaled = record.curve(loss, of: .scaling)
+            guard measured.best != nil, let best = scaled.best,
+                let share = best.nodes.map({ node.share(for: $0.work, isFull: false) }).max()
+            else { return nil }
+            let capacity = Figure(predicted: best.rate / share, measured: best.rate)
+            return Scaling(loss: loss, capacity: capacity, isLowerBound: scaled.isLowerBound)
+        }
     }
 
     /// The largest error, without its sign, and the prediction that had it.
     package var worst: (error: Double, subject: String) {
         let ofRuns = runs.flatMap { run in run.figures.map { (abs($0.figure.error), "\($0.name) (\(run.name))") } }
-        return (ofRuns + probes.map { ($0.error, "capacity") }).max { $0.0 < $1.0 } ?? (0, "")
+        // A prediction of too little capacity only makes the advice cautious.
+        let ofScalings = scalings.filter { !$0.isLowerBound }.map { ($0.capacity.error, "capacity of more nodes") }
+        return (ofRuns + ofScalings + probes.map { ($0.error, "capacity") }).max { $0.0 < $1.0 } ?? (0, "")
     }
+
+    var hasPassed: Bool { worst.error <= Self.tolerance }
 
     /// The error that widens the advice. Even if both probes end as predicted, the capacity is no more exact.
     var margin: Double { max(worst.error, 1 - 1 / Self.probeFactor) }

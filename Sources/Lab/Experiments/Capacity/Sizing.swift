@@ -11,14 +11,14 @@ struct Sizing {
         /// What the nodes of a machine can have to do, for each machine and loss.
         let loads: Set<[NodeWork]>
         let growth: Double
-        /// The most growth for which this cluster is advised. It is above `growth` if only the thread of the largest
+        /// The most growth for which this cluster is advised. It is above `growth` if only the node of the largest
         /// shard lacks headroom there, because no other cluster would have more.
         let advisable: Double
         /// What runs out at `advisable`.
         let lastResource: Resource
     }
 
-    /// Event loops, cores, memory, disks and networks are planned to be used up to this share.
+    /// Nodes, cores, memory, disks and networks are planned to be used up to this share.
     static let usable = 0.8
     /// A growth that is found may be too low by this factor.
     private static let precision = 1.001
@@ -38,26 +38,24 @@ struct Sizing {
     /// The share of all payments that each shard decides.
     private(set) var shares: [Double]
     let ceiling: Advice.Ceiling
-    /// What is known of a machine: `--machine`, the cores that an event loop can use within the SLO, and the bytes per
-    /// second that the disk has taken. Of all else, it has as much as it needs.
-    private var sizes: [Resource: Double]
+    let node: NodeCapacity
+    /// What is known of a machine: `--machine`, the capacity of a node, and the bytes per second that a full disk has
+    /// taken. Of all else, it has as much as it needs.
+    private(set) var sizes: [Resource: Double]
     private let residentBytes: Double
-    /// Rounds per second. A busy node needs the fewest with which a trial has met the SLO. A node with time to spare
-    /// makes more, and each one pads the log to a whole block.
-    private let neededRounds: Double
+    /// Rounds per second. Each one pads the log to a whole block.
     private let mostRounds: Double
 
-    /// - Parameter best: the fastest trial of `curve` that has met the SLO.
-    init(_ record: PlanRecord, _ requirements: PlanRequirements, _ model: CostModel, _ curve: Curve, best: Trial) {
+    init(_ record: PlanRecord, _ requirements: PlanRequirements, _ model: CostModel, node: NodeCapacity) {
         self.record = record
         self.requirements = requirements
         self.model = model
+        self.node = node
         survival = requirements.survival(in: record.cluster)
         residentBytes = record.trials.flatMap(\.nodes).map(\.residentBytes).max() ?? 0
-        neededRounds = record.trials.filter(curve.slo.isMet).compactMap { $0.nodes.map(\.rounds).max() }.min() ?? 0
-        mostRounds = record.trials.flatMap(\.nodes).map(\.rounds).max() ?? 0
+        mostRounds = record.trials.map(\.mostRounds).max() ?? 0
         base = record.cluster
-        shares = best.shares
+        shares = record.shares
         if !survival.isPossible(in: base) {
             base.replicas = survival == .both ? 5 : 3
             if survival != .machine { base.cities = base.replicas }
@@ -75,20 +73,20 @@ struct Sizing {
             let first = max(largest, 1 / Double(base.shards))
             shares = [first] + Array(repeating: (1 - first) / Double(base.shards - 1), count: base.shards - 1)
         }
-        let carried = best.nodes.map(\.use)
         sizes = requirements.machine.sizes
-        sizes[.loop] = [.loop, .latency].contains(curve.bottleneck) ? min(1, carried.map(\.loop).max() ?? 1) : 1
-        if curve.bottleneck == .disk {
-            let nodesOnDisk = record.isElsewhere ? record.cluster.nodesPerMachine : carried.count
-            sizes[.diskSpeed] = carried.map(\.logBytes).sorted().suffix(nodesOnDisk).reduce(0, +)
+        sizes[.node] = node.rate
+        // A disk is no faster for a tighter SLO, even if latency has then ended the curve before the disk was full.
+        let full = record.throughputCurve
+        if full.bottleneck == .disk, let best = full.best {
+            let nodesOnDisk = record.isElsewhere ? record.cluster.nodesPerMachine : best.nodes.count
+            sizes[.diskSpeed] =
+                best.nodes.map(\.work.held).sorted().suffix(nodesOnDisk).reduce(0, +)
+                * model.logBytes.perReplica
         }
     }
 
     /// The least share of all payments that the busiest node can have.
     var largestShare: Double { shares.reduce(1 / Double(Limits.maximumNodes / base.replicas), max) }
-
-    /// A node that leads the largest shard, and has no other.
-    private var largestShard: [NodeWork] { [NodeWork(led: largestShare)] }
 
     /// The growth at the end of the planned years.
     var plannedGrowth: Double { pow(1 + requirements.growth, Double(requirements.years)) }
@@ -98,14 +96,17 @@ struct Sizing {
         // With more nodes than replicas, some would have nothing to do.
         let mostNodes = min(Limits.maximumNodes, (base.shards + 1) * base.replicas + base.cities - 1)
         return stride(from: base.cities, through: mostNodes, by: base.cities).flatMap { machines in
-            // Few nodes fill a core, and all together are checked against the cores of their machine.
-            let counts = 1...min(2 * (requirements.machine.cores ?? mostNodes), mostNodes / machines)
+            // Every node makes rounds of its own. So a second node on a core would make each payment dearer.
+            let counts = 1...min(requirements.machine.cores ?? mostNodes, mostNodes / machines)
             return counts.compactMap { option(machines: machines, nodesOnEach: $0) }
         }
     }
 
-    /// The growth at which the largest shard alone fills an event loop. No machine has a larger one.
-    var largestShardGrowth: Double { growth(until: .loop, of: largestShard, reaches: sizes[.loop] ?? 1) }
+    /// The growth at which the largest shard alone fills a node, or a disk of its own.
+    var largestShardGrowth: Double {
+        let disk = (sizes[.diskSpeed] ?? .infinity) / model.logBytes.perReplica
+        return min(node.rate, disk) / (largestShare * requirements.highestRate)
+    }
 
     /// The bytes per second between all nodes at today's peak. With a replica in each city, they cross cities.
     var networkBytes: Double {
@@ -122,7 +123,8 @@ struct Sizing {
             let most = option.loads.map { use(of: resource, by: $0, growth: growth) }.max() ?? 0
             used[resource] = most
             if sizes[resource] == nil, Resource.forSale.contains(resource) {
-                sizes[resource] = resource.size(for: most)
+                let least = resource == .cores ? Double(option.cluster.nodesPerMachine) : 0
+                sizes[resource] = max(least, resource.size(for: most))
             }
         }
         return .init(cluster: option.cluster, sizes: sizes, used: used)
@@ -143,7 +145,7 @@ struct Sizing {
     }
 
     /// The growth at which each resource runs out of headroom, the earliest first.
-    func ends(of loads: Set<[NodeWork]>, sizes: [Resource: Double]) -> [(resource: Resource, growth: Double)] {
+    func ends(of loads: Set<[NodeWork]>) -> [(resource: Resource, growth: Double)] {
         Resource.allCases.map { resource -> (resource: Resource, growth: Double) in
             guard let size = sizes[resource] else { return (resource, .infinity) }
             return (resource, loads.map { growth(until: resource, of: $0, reaches: Self.usable * size) }.min() ?? 0)
@@ -157,10 +159,10 @@ struct Sizing {
         guard let topology = cluster.topology else { return nil }
         let groups = Dictionary(grouping: topology.nodes, by: \.machineName).values
         let loads = Set(groups.flatMap { workAfterEachLoss(of: $0, in: topology) })
-        let ends = ends(of: loads, sizes: sizes)
-        let bestPossible = growth(until: .loop, of: largestShard, reaches: Self.usable * (sizes[.loop] ?? 1))
+        let ends = ends(of: loads)
         var last = ends[0]
-        if last.resource == .loop, last.growth >= bestPossible { last.growth = max(last.growth, largestShardGrowth) }
+        let isSpread = loads.joined().allSatisfy { $0.held <= largestShare }
+        if last.resource == .node, isSpread { last.growth = max(last.growth, largestShardGrowth) }
         if ends[1].growth < last.growth { last = ends[1] }
         return Option(
             cluster: cluster, loads: loads, growth: ends[0].growth, advisable: last.growth, lastResource: last.resource)
@@ -217,14 +219,15 @@ struct Sizing {
         let refunds = mean * 86_400 * StorageCost.refunds * Double(Limits.refundDays)
         func sum(_ part: (NodeWork) -> Double) -> Double { nodes.reduce(0) { $0 + part($1) } }
         func ids(days: Int) -> Double { sum { $0.held * mean * 86_400 * Double(days) + StorageCost.merge } }
-        func cores(_ cost: CostModel.Cost, _ node: NodeWork) -> Double {
-            let whenFull = node.led * StorageCost.fullLeader + node.followed * StorageCost.fullFollower
-            return cost.of(rounds: neededRounds, held: node.held * peak, led: node.led * peak) + whenFull * peak
-        }
         switch resource {
-        case .loop: return nodes.map { cores(model.loop, $0) }.max() ?? 0
-        case .cores: return sum { cores(model.cores, $0) }
-        case .diskSpeed: return sum { model.logBytes.of(rounds: neededRounds, held: $0.held * peak) }
+        case .node: return node.rate * (nodes.map { node.share(for: $0 * peak) }.max() ?? 0)
+        case .cores:
+            return sum {
+                model.cores.of(rounds: node.rounds, held: $0.held * peak, led: $0.led * peak)
+                    + StorageCost.cores(for: $0 * peak)
+            }
+        // A full disk makes the rounds larger, so their padding is left out, here and in the disk's size.
+        case .diskSpeed: return sum { model.logBytes.perReplica * $0.held * peak }
         case .network:
             // Each led payment goes to all followers, because a lost city returns. The busier direction counts.
             let copies = max(sum(\.led) * Double(base.replicas - 1), sum(\.followed))

@@ -43,6 +43,9 @@ package enum StorageCost {
     static let fullFollower = 0.4e-6
     static let fullLeader = 4.2e-6
 
+    /// The cores that a node with days of payments needs more than an empty one. The work is in TPS.
+    static func cores(for work: NodeWork) -> Double { work.led * fullLeader + work.followed * fullFollower }
+
     /// Around midnight, this many business days are open. Only their filters are in memory.
     static let openDays = 2
     /// The part of all payments that are refunds, as in the mix `clearing`.

@@ -1,5 +1,4 @@
 import SuanpanClearingModel
-import SuanpanFiles
 import SuanpanSupervisor
 import SuanpanWorkload
 
@@ -21,6 +20,8 @@ package struct Trial: Codable, Hashable, Sendable {
         /// Only the largest bank pays.
         case hotShard
         case moreNodes
+        /// A curve of twice as many nodes, each under the same CPU limit.
+        case scaling
         /// Below the predicted capacity, where the SLO should hold.
         case belowCapacity
         /// Above the predicted capacity, where it should not.
@@ -31,7 +32,7 @@ package struct Trial: Codable, Hashable, Sendable {
         /// The largest bank's share of what all banks pay. `nil` = as usual.
         var largestBank: Double? { self == .hotShard ? 1 : self == .uneven ? 0.7 : nil }
         /// Whether the trial has the cluster and the load of a curve.
-        var isUsual: Bool { largestBank == nil && self != .moreNodes }
+        var isUsual: Bool { largestBank == nil && self != .moreNodes && self != .scaling }
         var isCheck: Bool { self != .curve && self != .uneven }
     }
 
@@ -66,8 +67,6 @@ package struct Trial: Codable, Hashable, Sendable {
     /// How busy the load generator's thread was, and the cores of the machine of load and banks, from 0 to 1.
     package var generatorBusy = 0.0
     package var hostBusy = 0.0
-    /// The cores of that machine that nodes could have used in addition.
-    package var spareCores = 0.0
     /// The share of the payments that each shard has decided, from shard 1 on.
     package var shares: [Double] = []
     package var nodes: [Node] = []
@@ -79,6 +78,9 @@ package struct Trial: Codable, Hashable, Sendable {
 
     /// Whether the cluster has kept up with the load, whatever the latency was.
     var isSustained: Bool { served >= 0.95 * rate }
+
+    /// The rounds per second of the node that made most.
+    var mostRounds: Double { nodes.map(\.rounds).max() ?? 0 }
 
     func latency(_ quantile: ServiceLevelObjective.Quantile) -> Double { latencies[quantile] ?? .infinity }
 }
@@ -98,7 +100,6 @@ extension Trial {
         let seconds = max(load.seconds, 1e-3)
         generatorBusy = load.generatorBusy
         hostBusy = Double(run.host.busy + run.host.stolen) / Double(max(run.host.total, 1))
-        spareCores = max(0, Curve.saturated - hostBusy) * ResourceLimits().cores
 
         let accepted = run.acceptedByShard.dropFirst().map { Double($0) }
         shares = accepted.map { $0 / max(accepted.reduce(0, +), 1) }

@@ -1,0 +1,77 @@
+import SuanpanClearingModel
+
+/// How many payments one node takes within the SLO (docs/internals/decisions/0071-plan-latency.md).
+///
+/// The model knows what a payment costs, but no latency. So a node has two limits, and the lower one counts: the CPU
+/// time that the model leaves for payments, and the payments that a node has had in a trial that met the SLO.
+package struct NodeCapacity {
+    /// The fewest rounds per second with which a trial has met the SLO. A node with time to spare makes more.
+    let rounds: Double
+    /// The cost that fills a node first: that of its event loop, or under a CPU limit that of its process.
+    private let cost: CostModel.Cost
+    /// The CPU seconds per second that the rounds leave for payments.
+    private let seconds: Double
+    /// The TPS that a node may lead, and that it may lead and follow together.
+    private let led: Double
+    private let held: Double
+    /// The TPS of the busiest shard in the fastest trial that has met the SLO. A node with no more is never too full,
+    /// whatever the model says, so that no advice contradicts the trials.
+    private let shown: Double
+
+    /// - Parameters:
+    ///   - curve: the trials of `record` after the measured loss, judged by the required SLO.
+    ///   - extrapolates: whether a node may get more payments than one had, if a resource has filled first.
+    package init(_ record: PlanRecord, _ curve: Curve, _ model: CostModel, extrapolates: Bool) {
+        let carried = curve.carried
+        let (cost, cores) = if let cpus = record.cpus, cpus < 1 { (model.cores, cpus) } else { (model.loop, 1.0) }
+        self.cost = cost
+        rounds = carried.map(\.mostRounds).min() ?? 0
+        seconds = Self.most(on: curve) { trial in
+            let spent = trial.nodes.map { cost.of(rounds: 0, held: $0.work.held, led: $0.work.led) }
+            return spent.reduce(cores - cost.perRound * trial.mostRounds, max)
+        }
+        shown = (record.shares.max() ?? 0) * (carried.last?.rate ?? 0)
+
+        // Spare time goes into smaller rounds, so only the rate says how full a node's own thread or disk was.
+        let throughput = record.throughputCurve
+        let highest = throughput.bottleneck?.isNodesOwn == true ? throughput.best?.rate : nil
+        // The waiting time in a queue grows as 1 / (1 - utilisation). The more of a trial's latency came from a full
+        // resource, the more the model takes over. Until a resource counts as full, the factor is 1.
+        func factor(_ trial: Trial) -> Double {
+            let utilisation = max(trial.hostBusy, trial.generatorBusy, trial.rate / (highest ?? .infinity))
+            return extrapolates ? max(1, (1 - Curve.saturated) / max(1 - utilisation, 0.001)) : 1
+        }
+        led = Self.most(on: curve) { factor($0) * ($0.nodes.map(\.work.led).max() ?? 0) }
+        held = Self.most(on: curve) { factor($0) * ($0.nodes.map(\.work.held).max() ?? 0) }
+    }
+
+    /// The share of its capacity that a node uses. The work is in TPS.
+    ///
+    /// - Parameter isFull: whether the node stores days of payments, which makes each further one dearer.
+    func share(for work: NodeWork, isFull: Bool = true) -> Double {
+        let time = cost.of(rounds: 0, held: work.held, led: work.led) + (isFull ? StorageCost.cores(for: work) : 0)
+        return min(max(time / seconds, work.led / led, work.held / held), work.held / shown)
+    }
+
+    /// The TPS that a node can lead if it follows no shard.
+    package var rate: Double { 1 / share(for: NodeWork(led: 1)) }
+
+    /// Whether the trials limit a node before its CPU time is used up.
+    var isSetByTrials: Bool {
+        led * (cost.of(rounds: 0, held: 1, led: 1) + StorageCost.cores(for: NodeWork(led: 1))) < seconds
+    }
+
+    /// The most that one of the trials within the SLO permits a node.
+    ///
+    /// A trial that has only just met the SLO may have been lucky. So this is the mean over the limits for the latency
+    /// from that of the SLO down to the one that leaves the planned headroom. One millisecond then changes little.
+    private static func most(on curve: Curve, permitted: (Trial) -> Double) -> Double {
+        func most(in trials: [Trial]) -> Double { trials.map(permitted).max() ?? 0 }
+        // Under a light load, fewer payments on each node would not lower the latency.
+        let light = min(most(in: curve.lightTrials), most(in: curve.carried))
+        let amounts = stride(from: Sizing.usable, to: 1, by: 0.01).map { part in
+            max(light, most(in: curve.within(milliseconds: part * curve.slo.milliseconds).carried))
+        }
+        return amounts.reduce(0, +) / Double(amounts.count)
+    }
+}
