@@ -11,13 +11,14 @@ suanpan=${SUANPAN:-.build/release/suanpan}
 mkdir -p .build
 
 if [ "${1:-}" != --keep ]; then
-    "$suanpan" plan --peak 125000 --events 1.6 --average 44000 --out .build/plan-example.json >/dev/null
+    "$suanpan" plan --peak 125000 --events 1.6 --average 44000 --latency 20ms \
+        --out .build/plan-example.json >/dev/null
     mv .build/plan-example.json "$result"
 fi
 "$suanpan" plan --from "$result" >.build/plan-example.txt
 sed -i -e '/^```text$/,/^```$/{/^```/!d}' -e '/^```text$/r .build/plan-example.txt' "$page"
 # The README has the first lines.
-sed '/^Run /,$d' .build/plan-example.txt >.build/plan-readme.txt
+sed '/^The trials had /,$d' .build/plan-example.txt >.build/plan-readme.txt
 sed -i -e '/^## Plan capacity$/,/^…$/{' -e '/^```text$/,/^…$/{/^```text$\|^…$/!d}' \
     -e '/^```text$/r .build/plan-readme.txt' -e '}' README.md
 cat .build/plan-example.txt

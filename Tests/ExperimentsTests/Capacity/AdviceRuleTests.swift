@@ -56,18 +56,21 @@ struct AdviceRuleTests {
             let question = question(for: record, &random)
             let forecast = Forecast(record, question)
             let summary = forecast.summary
+            // For a running cluster, what its trials have shown comes first.
+            let lines = Array(summary.conclusion.drop { !$0.hasPrefix("No advice") && !$0.hasPrefix("For a peak") })
+            #expect(record.dirOption != nil || lines == summary.conclusion)
             guard let advice = summary.advice else {
-                #expect(summary.conclusion[0].hasPrefix("No advice") && summary.verdict != .valid)
+                #expect(lines[0].hasPrefix("No advice") && summary.verdict != .valid)
                 #expect(!forecast.text.contains("even without payments") || question.machine.diskBytes != nil)
                 continue
             }
             let today = advice.today
             let fullest = today.used.map { $0.value / (today.sizes[$0.key] ?? .infinity) }.max() ?? 0
-            let saysSo = summary.conclusion.prefix(3).contains { $0.contains("cannot carry the peak with 20%") }
+            let saysSo = lines.prefix(3).contains { $0.contains("cannot carry the peak with 20%") }
             #expect(saysSo ? (0.799...1.001).contains(fullest) : fullest <= 0.801, "\(forecast.text)")
             #expect(Double(today.cluster.nodesPerMachine) <= today.sizes[.cores] ?? 0, "\(forecast.text)")
             #expect(advice.peak == question.peak * question.events)
-            #expect(summary.conclusion[0].contains("you need \(advice.cores) cores"))
+            #expect(lines[0].contains("you need \(advice.cores) cores"))
             let namesSize = question.machine.cores != nil || question.machine.diskBytes != nil
             #expect(forecast.text.contains("runs out of headroom") == namesSize)
             answered += 1

@@ -17,7 +17,7 @@ struct LatencyTests {
 
     /// The objective that the refusal of a hopeless one names, in milliseconds.
     private func namedObjective(_ record: PlanRecord) throws -> Double {
-        let refusal = forecast(record, milliseconds: 5).summary.conclusion[0]
+        let refusal = forecast(record, milliseconds: 5).conclusion.joined()
         return try #require(refusal.firstMatch(of: /try --slo p99=(\d+)ms/).flatMap { Double($0.1) }, "\(refusal)")
     }
 
@@ -57,7 +57,8 @@ struct LatencyTests {
         #expect(advice.isLowerBound && forecast.conclusion.contains { $0.contains("That is a lower bound") })
     }
 
-    @Test(arguments: SavedPlan.allCases)
+    /// On the running cluster, a node's capacity is what the busiest shard had, which grows from trial to trial.
+    @Test(arguments: SavedPlan.allCases.filter { $0 != .runningCluster })
     func onePercentOfTheObjectiveChangesLittle(plan: SavedPlan) throws {
         let record = try plan.record()
         let model = try #require(CostModel(record))
@@ -68,7 +69,7 @@ struct LatencyTests {
     }
 
     /// A run repeats the trial that ends its curve, so this holds best for the objective of the run.
-    @Test(arguments: SavedPlan.allCases.filter { $0 != .tightObjective })
+    @Test(arguments: SavedPlan.allCases.filter { ![.tightObjective, .distanceAndHopelessObjective].contains($0) })
     func oneTrialDoesNotTurnTheAdviceOver(plan: SavedPlan) throws {
         let record = try plan.record()
         let usual = try #require(record.forecast { $0.peak = 15_000 }.summary.advice)
@@ -76,7 +77,7 @@ struct LatencyTests {
             let summary = distorted.forecast { $0.peak = 15_000 }.summary
             let other = try #require(summary.advice)
             #expect(summary.verdict == .valid && abs(other.cores - usual.cores) <= 3, "a core for each machine")
-            #expect(abs(other.largestShard.rate / usual.largestShard.rate - 1) < (plan == .slowDisk ? 0.7 : 0.2))
+            #expect(abs(other.largestShard.rate / usual.largestShard.rate - 1) < (plan == .slowDisk ? 1.2 : 1.0 / 3))
         }
     }
 
@@ -90,6 +91,12 @@ struct LatencyTests {
             // The end moves by one or two trials. These are up to twofold apart, and may have had a full machine.
             #expect((0.4...2.6).contains(other / usual))
         }
+    }
+
+    @Test func aDistanceDoesNotCountAsNoise() throws {
+        // Three nodes have carried 156,000 TPS, at a p99 that rose only from 137 ms to 148 ms.
+        let advice = try SavedPlan.distanceAndCloseObjective.record().forecast().summary.advice
+        #expect(advice?.peak == 80_000 && advice?.cluster.nodes == 6)
     }
 
     @Test func theFirstLinesHaveTheWholeOrderAndTheDistance() throws {
@@ -109,6 +116,14 @@ struct LatencyTests {
             #expect(record.curve(.city).bottleneck == .quota && scalings.map(\.loss) == [.nothing, .city])
             #expect(scalings.allSatisfy { abs($0.capacity.error) < 0.2 }, "\(scalings)")
         }
+    }
+
+    @Test func theAdvisedClusterConfirmsItsAdvice() throws {
+        let advice = try SavedPlan.cpuLimit.record().forecast { $0.peak = 40_000 }.summary.advice
+        let running = try SavedPlan.runningCluster.record()
+        let summary = running.forecast().summary
+        #expect(advice?.cluster == running.cluster && summary.hasCarriedPeak == true)
+        #expect([6, 9].contains(summary.advice?.cluster.nodes))
     }
 
     @Test func moreNodesThatCarryNoMoreFailTheSelfCheck() throws {

@@ -7,9 +7,6 @@ package struct Curve: Sendable {
     package enum Bottleneck: String, Codable, Sendable {
         case loop, quota, disk, host, generator, latency
 
-        /// Whether a node would meet it on a machine of its own too.
-        var isNodesOwn: Bool { [.loop, .quota, .disk].contains(self) }
-
         var text: String {
             switch self {
             case .loop: "a node's thread"

@@ -14,8 +14,7 @@ package struct NodeCapacity {
     /// The TPS that a node may lead, and that it may lead and follow together.
     private let led: Double
     private let held: Double
-    /// The TPS of the busiest shard in the fastest trial that has met the SLO. A node with no more is never too full,
-    /// whatever the model says, so that no advice contradicts the trials.
+    /// The TPS of the busiest shard in the fastest trial that has met the SLO.
     private let shown: Double
 
     /// - Parameters:
@@ -32,17 +31,25 @@ package struct NodeCapacity {
         }
         shown = (record.shares.max() ?? 0) * (carried.last?.rate ?? 0)
 
-        // Spare time goes into smaller rounds, so only the rate says how full a node's own thread or disk was.
-        let throughput = record.throughputCurve
-        let highest = throughput.bottleneck?.isNodesOwn == true ? throughput.best?.rate : nil
         // The waiting time in a queue grows as 1 / (1 - utilisation). The more of a trial's latency came from a full
         // resource, the more the model takes over. Until a resource counts as full, the factor is 1.
-        func factor(_ trial: Trial) -> Double {
-            let utilisation = max(trial.hostBusy, trial.generatorBusy, trial.rate / (highest ?? .infinity))
-            return extrapolates ? max(1, (1 - Curve.saturated) / max(1 - utilisation, 0.001)) : 1
+        func factor(at utilisation: Double) -> Double { max(1, (1 - Curve.saturated) / max(1 - utilisation, 0.001)) }
+        let throughput = record.throughputCurve
+        let (bottleneck, highest) = (throughput.bottleneck, throughput.best?.rate ?? .infinity)
+        func factor(of trial: Trial) -> Double {
+            guard extrapolates else { return 1 }
+            let shared = factor(at: max(trial.hostBusy, trial.generatorBusy))
+            // Spare time goes into smaller rounds, so only the rate says how full a node's own thread or disk was.
+            let own = factor(at: trial.rate / highest)
+            return switch bottleneck {
+            case .loop, .quota: max(shared, own)
+            // The model knows nothing of a disk's stalls. So a node gains at most the shares of its neighbours.
+            case .disk: max(shared, min(own, Double(record.nodesOnDisk(in: trial))))
+            case .host, .generator, .latency, nil: shared
+            }
         }
-        led = Self.most(on: curve) { factor($0) * ($0.nodes.map(\.work.led).max() ?? 0) }
-        held = Self.most(on: curve) { factor($0) * ($0.nodes.map(\.work.held).max() ?? 0) }
+        led = Self.most(on: curve) { factor(of: $0) * ($0.nodes.map(\.work.led).max() ?? 0) }
+        held = Self.most(on: curve) { factor(of: $0) * ($0.nodes.map(\.work.held).max() ?? 0) }
     }
 
     /// The share of its capacity that a node uses. The work is in TPS.
@@ -50,11 +57,15 @@ package struct NodeCapacity {
     /// - Parameter isFull: whether the node stores days of payments, which makes each further one dearer.
     func share(for work: NodeWork, isFull: Bool = true) -> Double {
         let time = cost.of(rounds: 0, held: work.held, led: work.led) + (isFull ? StorageCost.cores(for: work) : 0)
-        return min(max(time / seconds, work.led / led, work.held / held), work.held / shown)
+        return max(time / seconds, work.led / led, work.held / held)
     }
 
-    /// The TPS that a node can lead if it follows no shard.
-    package var rate: Double { 1 / share(for: NodeWork(led: 1)) }
+    /// The same for a node that has no more than the largest shard. No cluster can spread its work further. So this
+    /// node takes what that shard had in the trials, whatever the model says, and no refusal contradicts them.
+    func share(forOneShard work: NodeWork) -> Double { min(share(for: work), work.held / shown) }
+
+    /// The TPS that a node can lead if it has no other shard.
+    package var rate: Double { 1 / share(forOneShard: NodeWork(led: 1)) }
 
     /// Whether the trials limit a node before its CPU time is used up.
     var isSetByTrials: Bool {
@@ -65,12 +76,14 @@ package struct NodeCapacity {
     ///
     /// A trial that has only just met the SLO may have been lucky. So this is the mean over the limits for the latency
     /// from that of the SLO down to the one that leaves the planned headroom. One millisecond then changes little.
+    /// The lowest median of a trial needs no headroom: it is the time of distances and disks, and hardly varies.
     private static func most(on curve: Curve, permitted: (Trial) -> Double) -> Double {
         func most(in trials: [Trial]) -> Double { trials.map(permitted).max() ?? 0 }
         // Under a light load, fewer payments on each node would not lower the latency.
         let light = min(most(in: curve.lightTrials), most(in: curve.carried))
+        let fixed = curve.trials.map { $0.latency(.p50) }.reduce(curve.slo.milliseconds, min)
         let amounts = stride(from: Sizing.usable, to: 1, by: 0.01).map { part in
-            max(light, most(in: curve.within(milliseconds: part * curve.slo.milliseconds).carried))
+            max(light, most(in: curve.within(milliseconds: fixed + part * (curve.slo.milliseconds - fixed)).carried))
         }
         return amounts.reduce(0, +) / Double(amounts.count)
     }

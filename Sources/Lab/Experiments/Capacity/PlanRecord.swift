@@ -54,6 +54,9 @@ package struct PlanRecord: Codable, Hashable, Sendable {
     /// The share of the payments that each shard has decided. An overloaded trial would distort them.
     var shares: [Double] { (throughputCurve.best ?? throughputCurve.top)?.shares ?? [] }
 
+    /// How many nodes of a trial have written to one disk.
+    func nodesOnDisk(in trial: Trial) -> Int { isElsewhere ? cluster.nodesPerMachine : trial.nodes.count }
+
     /// The curve without the trials that check it. Its capacity is the prediction.
     package func fittedCurve(_ loss: Trial.Loss) -> Curve { curve(loss, of: .curve) }
 

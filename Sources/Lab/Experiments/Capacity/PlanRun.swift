@@ -55,9 +55,9 @@ package final class PlanRun {
         log("[2/4] the curve with all nodes, around \(maximum.rate) TPS")
         log(Table.row(Trial.columns))
         try await measureCurve(.nothing, at: Self.steps.map { $0 * maximum })
-        // If the SLO cannot be kept, the model is still measured, so that the result can answer for another SLO.
-        if let whole = record.curve(.nothing).capacity ?? record.curve(.nothing).top?.rate {
-            let hot = hotRate(capacity: whole)
+        // The model is for high rates, and for any SLO. So its trials do not depend on the limit for the latency.
+        if let fastest = record.curve(.nothing).within(milliseconds: .infinity).best {
+            let hot = hotRate(beside: fastest)
             for factor in [0.9, 1.2] { try await run(.uneven, at: factor * hot) }
             try await run(.hotShard, at: hot)
             log("[3/4] the curve after a loss")
@@ -68,18 +68,18 @@ package final class PlanRun {
             try await tryPeak(on: record.curve(loss))
             let isDoubled = try await cluster.doubleNodes()
             // More nodes on the same cores leave less for each.
-            try await run(isDoubled ? .moreNodes : .otherRate, at: 0.45 * whole)
+            try await run(isDoubled ? .moreNodes : .otherRate, at: 0.45 * fastest.rate)
             if isDoubled, record.cpus != nil { try await measureScaling() }
         }
         record.isComplete = true
     }
 
     /// A rate that one shard should carry alone. If its leader has a core to spare, it is more than any node has led.
-    private func hotRate(capacity: Double) -> Double {
-        let curve = record.curve(.nothing)
-        let busiest = (curve.best ?? curve.top)?.nodes.max { $0.work.led < $1.work.led }
+    private func hotRate(beside fastest: Trial) -> Double {
+        let busiest = fastest.nodes.max { $0.work.led < $1.work.led }
         let allowed = min(1, record.cpus ?? 1)
-        return min(0.6 * capacity, busiest.map { allowed * max(1, $0.work.led) / max($0.use.loop, 0.1) } ?? .infinity)
+        return min(
+            0.6 * fastest.rate, busiest.map { allowed * max(1, $0.work.led) / max($0.use.loop, 0.1) } ?? .infinity)
     }
 
     /// Only under a CPU limit can more nodes on one machine show that they carry more.

@@ -78,10 +78,8 @@ struct Sizing {
         // A disk is no faster for a tighter SLO, even if latency has then ended the curve before the disk was full.
         let full = record.throughputCurve
         if full.bottleneck == .disk, let best = full.best {
-            let nodesOnDisk = record.isElsewhere ? record.cluster.nodesPerMachine : best.nodes.count
-            sizes[.diskSpeed] =
-                best.nodes.map(\.work.held).sorted().suffix(nodesOnDisk).reduce(0, +)
-                * model.logBytes.perReplica
+            let held = best.nodes.map(\.work.held).sorted().suffix(record.nodesOnDisk(in: best)).reduce(0, +)
+            sizes[.diskSpeed] = held * model.logBytes.perReplica
         }
     }
 
@@ -220,7 +218,11 @@ struct Sizing {
         func sum(_ part: (NodeWork) -> Double) -> Double { nodes.reduce(0) { $0 + part($1) } }
         func ids(days: Int) -> Double { sum { $0.held * mean * 86_400 * Double(days) + StorageCost.merge } }
         switch resource {
-        case .node: return node.rate * (nodes.map { node.share(for: $0 * peak) }.max() ?? 0)
+        case .node:
+            let shares = nodes.map {
+                $0.held <= largestShare ? node.share(forOneShard: $0 * peak) : node.share(for: $0 * peak)
+            }
+            return node.rate * (shares.max() ?? 0)
         case .cores:
             return sum {
                 model.cores.of(rounds: node.rounds, held: $0.held * peak, led: $0.led * peak)
