@@ -19,6 +19,6 @@ fi
 sed -i -e '/^```text$/,/^```$/{/^```/!d}' -e '/^```text$/r .build/plan-example.txt' "$page"
 # The README has the first lines.
 sed '/^The trials had /,$d' .build/plan-example.txt >.build/plan-readme.txt
-sed -i -e '/^## Plan capacity$/,/^…$/{' -e '/^```text$/,/^…$/{/^```text$\|^…$/!d}' \
-    -e '/^```text$/r .build/plan-readme.txt' -e '}' README.md
+sed -i -e '/^## Plan capacity$/,/^…$/{' -e '/^\$ suanpan/,/^…$/{/^\$ suanpan\|^…$/!d}' \
+    -e '/^\$ suanpan/r .build/plan-readme.txt' -e '}' README.md
 cat .build/plan-example.txt

@@ -48,7 +48,9 @@ struct ExampleTests {
         defer { shell.end() }
         for page in ["README.md", "docs/getting-started.md"] {
             let text = try String(contentsOfFile: "\(CommandHelp.repository)/\(page)", encoding: .utf8)
-            let blocks = text.matches(of: /(?s)```sh\n(.*?)```/).map { String($0.1) }
+            let blocks =
+                text.matches(of: /(?s)```sh\n(.*?)```/).map { String($0.1) }
+                + text.matches(of: /\n\$ (suanpan plan .*\n)/).map { String($0.1) }
             let commands = blocks.shellCommands.filter { $0.hasPrefix("suanpan ") }
             #expect(!commands.isEmpty)
             for command in commands { try shell.run(command) }

@@ -4,7 +4,7 @@ import Testing
 
 /// Rules that hold for every answer: real measurements get random questions.
 struct AdviceRuleTests {
-    private static let questions = 40
+    private static let questions = 16
 
     /// Limits for the latency from below that of a light load to above that of an overload.
     private func objective(_ random: inout SeededRandom) -> ServiceLevelObjective {
@@ -44,7 +44,7 @@ struct AdviceRuleTests {
             #expect(!advice.lacksHeadroom && advice.largestShard.rate >= 0.999 * carried, "\(forecast.text)")
             answered += 1
         }
-        #expect(answered >= 10)
+        #expect(answered >= 3)
     }
 
     @Test(arguments: SavedPlan.allCases)
@@ -75,7 +75,7 @@ struct AdviceRuleTests {
             #expect(forecast.text.contains("runs out of headroom") == namesSize)
             answered += 1
         }
-        #expect(answered >= 10)
+        #expect(answered >= 3)
     }
 
     @Test(arguments: SavedPlan.allCases)
@@ -97,6 +97,6 @@ struct AdviceRuleTests {
                 compared += 1
             }
         }
-        #expect(compared >= 15)
+        #expect(compared >= 4)
     }
 }

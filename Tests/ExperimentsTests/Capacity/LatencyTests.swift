@@ -57,8 +57,8 @@ struct LatencyTests {
         #expect(advice.isLowerBound && forecast.conclusion.contains { $0.contains("That is a lower bound") })
     }
 
-    /// On the running cluster, a node's capacity is what the busiest shard had, which grows from trial to trial.
-    @Test(arguments: SavedPlan.allCases.filter { $0 != .runningCluster })
+    /// Under a CPU limit, a node's capacity is what the busiest shard had, which grows from trial to trial.
+    @Test(arguments: SavedPlan.allCases.filter { ![.runningCluster, .cpuLimit].contains($0) })
     func onePercentOfTheObjectiveChangesLittle(plan: SavedPlan) throws {
         let record = try plan.record()
         let model = try #require(CostModel(record))
@@ -116,6 +116,33 @@ struct LatencyTests {
             #expect(record.curve(.city).bottleneck == .quota && scalings.map(\.loss) == [.nothing, .city])
             #expect(scalings.allSatisfy { abs($0.capacity.error) < 0.2 }, "\(scalings)")
         }
+    }
+
+    @Test func whatSixNodesHaveCarriedGetsAdvice() throws {
+        let advice = try SavedPlan.cpuLimit.record().forecast { $0.peak = 144_000 }.summary.advice
+        #expect(advice?.lacksHeadroom == false && advice?.largestShard.rate ?? 0 >= 180_000)
+    }
+
+    @Test func sentencesClaimOnlyWhatWasTried() throws {
+        let record = try SavedPlan.guide.record()
+        func says(_ part: String, _ change: (inout PlanRequirements) -> Void = { _ in }) -> Bool {
+            record.forecast(change).conclusion.contains { $0.contains(part) }
+        }
+        #expect(says("carried this peak") && says("In the last row") && !says("In the last row") { $0.years = 1 })
+        #expect(!says("carried this peak") { $0.largestDebtor = 0.6 } && !says("carried this") { $0.survive = .both })
+        #expect(says("relax --slo") { $0.slo.milliseconds = 138 })
+        let unended = try forecast(SavedPlan.distanceAndHopelessObjective.record(), milliseconds: 5_000, peak: 5e5)
+        #expect(unended.conclusion[0].hasSuffix("measure again with this --slo."))
+    }
+
+    @Test func trialsWithoutFiguresGetNoAdvice() throws {
+        let record = try SavedPlan.guide.record()
+        var (noShares, noNodes) = (record, record)
+        for index in record.trials.indices where record.trials[index].loss == .city {
+            noShares.trials[index].shares = Array(repeating: 0, count: 6)
+            noNodes.trials[index].nodes = []
+        }
+        #expect([noShares, noNodes].allSatisfy { $0.forecast().conclusion[0].contains("lack the figures") })
     }
 
     @Test func theAdvisedClusterConfirmsItsAdvice() throws {

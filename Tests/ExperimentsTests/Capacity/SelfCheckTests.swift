@@ -100,6 +100,16 @@ struct SelfCheckTests {
         #expect(interrupted.forecast().verdict == .unknown && interrupted.forecast().summary.advice == nil)
     }
 
+    @Test func aWholeClusterThatCarriesLessIsNotPassedOver() async throws {
+        let record = try await CalculatedCluster.record {
+            $0.cores = 16
+            $0.distort = { if $0.loss == .nothing, $0.rate > 40_000 { $0.availability.unserved[.refused] = 100 } }
+        }
+        #expect(record.forecast { $0.peak = 20_000 }.verdict == .valid)
+        let forecast = record.forecast { $0.peak = 45_000 }
+        #expect(forecast.verdict == .unknown && forecast.conclusion[2].hasPrefix("This order may not carry the peak"))
+    }
+
     @Test func anotherSLOIsAnsweredButNotCalledChecked() async throws {
         let record = try await CalculatedCluster.record()
         let strict = record.forecast { $0.slo.milliseconds = 61 }.summary

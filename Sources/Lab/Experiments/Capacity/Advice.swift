@@ -120,12 +120,17 @@ package struct Advice: Codable, Hashable, Sendable {
             } else if sizing.ceiling == .debtor, sizing.requirements.largestDebtor == nil {
                 reason += ". That share is the test load's: give yours with --largest-debtor"
             }
+            if resource == .node, !sizing.node.isSetByTrials { reason += ". This assumes \(StorageCost.assumption)" }
             let events = peak > sizing.requirements.peak ? " (--peak times --events)" : ""
             if resource == .node, sizing.node.isSetByTrials {
+                let curve = sizing.record.curve(sizing.record.loss, sizing.requirements.slo)
+                let remedy =
+                    curve.isEndedByLatency
+                    ? "relax --slo, or \(remedy)" : curve.end == nil ? "measure again with this --slo" : remedy
                 return NoAdvice(
                     .unknown,
                     "the trials do not show that any cluster carries \(peak.rate) TPS\(events) within "
-                        + "\(sizing.requirements.slo.name); relax --slo, or \(remedy).",
+                        + "\(sizing.requirements.slo.name); \(remedy).",
                     "Their lower bound for any number of machines is a peak of \((growth * peak).rate) TPS\(reason).")
             }
             return NoAdvice(

@@ -102,13 +102,19 @@ package struct Curve: Sendable {
         return latencies.dropLast().last ?? latencies.last ?? .infinity
     }
 
+    /// Whether a looser limit for the latency would give a higher capacity.
+    var isEndedByLatency: Bool { within(milliseconds: .infinity).best?.rate != best?.rate }
+
     /// Whether nodes on machines of their own would carry more than `best`.
     package var isLowerBound: Bool { [nil, .host, .generator].contains(bottleneck) }
 
     /// One sentence on the capacity, and on what has ended the curve.
     var text: String {
-        let reason = bottleneck.map { "The limit was \($0.text)." } ?? "No trial reached a limit."
-        guard let best else { return "With \(loss.name), even a light load missed \(slo.name)." }
+        var reason = bottleneck.map { "The limit was \($0.text)." } ?? "No trial reached a limit."
+        if bottleneck == .latency, !isEndedByLatency {
+            reason = "Beyond that, the cluster did not keep up, although no thread, disk or machine was full."
+        }
+        guard let best else { return "With \(loss.name), even a light load missed the SLO of \(slo.name)." }
         let bound = isLowerBound ? " (a lower bound)" : ""
         return "With \(loss.name): \(best.rate.rate) TPS within \(slo.name)\(bound). \(reason)"
     }

@@ -65,15 +65,21 @@ extension Forecast {
                 "This order cannot carry the peak with \(headroom) of headroom, and no larger one \(verb): the node of "
                     + "the largest shard is too full.")
         }
+        if let wholeLimit {
+            lines.append(
+                "This order may not carry the peak: with all nodes, the trials kept up with only "
+                    + "\(wholeLimit.rate) TPS, although nothing was full.")
+        }
         if let check, !check.hasPassed {
             lines.append(
                 "The self-check is \(check.worst.error.wholePercent) off, so the sizes are uncertain. The trials have "
                     + "carried this peak.")
         }
         if advice.isLowerBound, let rate = advice.today.sizes[.node] {
+            let isLatency = curve.bottleneck == .latency && curve.isEndedByLatency
             lines.append(
-                "\(curve.bottleneck == .latency ? "Latency ended the trials, so they" : "The trials") limit a node to "
-                    + "leading \(rate.rate) TPS. That is a lower bound: fewer nodes may do.")
+                "\(isLatency ? "Latency ended the trials, so they" : "The trials") limit a node to leading "
+                    + "\(rate.rate) TPS. That is a lower bound of its capacity.")
         }
         if let resource = advice.resource, let limit = advice.limit {
             lines.append("\(resource.name.sentence) runs out of headroom first: \(limit.text).")
@@ -140,10 +146,18 @@ extension Forecast {
             "More machines do not lift one limit: \(advice.ceiling.text(share: advice.largestShare)). That fills a "
                 + "node \(advice.largestShard.text)\(advice.isLowerBound ? " (a lower bound)" : "")."
         ]
-        if advice.cluster.nodes > record.cluster.nodes, curve.best?.rate ?? 0 >= advice.peak {
+        if advice.cluster.nodes > record.cluster.nodes, curve.best?.rate ?? 0 >= advice.peak, isLossTried,
+            isDebtorTried,
+            requirements.machine.sizes.isEmpty
+        {
             lines.append(
-                "The \(record.cluster.nodes.counted("measured node")) carried this peak. The further ones are for the "
-                    + "assumptions below, and for a node that wins every election after a loss.")
+                "The \(record.cluster.nodes.counted("measured node")) carried this peak with empty stores. The further "
+                    + "ones are for headroom, for days of payments, and for the most uneven spread of leaders.")
+        }
+        if let later = advice.later, requirements.growth > 0, !advice.lacksHeadroom,
+            later.used[.node] ?? 0 > Sizing.usable * (later.sizes[.node] ?? 0)
+        {
+            lines.append("In the last row, the node of the largest shard lacks its headroom.")
         }
         let beyond = outlook(of: advice).filter { $0.purchase == nil }.map(\.name)
         if !beyond.isEmpty {
@@ -185,8 +199,8 @@ extension Forecast {
         }
         let scalings = check.scalings.map { scaling in
             let figure = scaling.capacity
-            return
-                "Self-check: \(2 * record.cluster.nodes) nodes\(scaling.loss == .nothing ? "" : " with \(scaling.loss.name)") "
+            let loss = scaling.loss == .nothing ? "" : " with \(scaling.loss.name)"
+            return "Self-check: \(2 * record.cluster.nodes) empty nodes\(loss) "
                 + "were predicted to carry \(figure.predicted.rate) TPS, and carried "
                 + "\(scaling.isLowerBound ? "at least " : "")\(figure.measured.rate)."
         }
@@ -206,7 +220,7 @@ extension Forecast {
             "\(requirements.meanRate.rate) on average", "\(requirements.growth.percent) growth a year",
             "\(requirements.retainedDays.counted("closed day")) kept", "\(Sizing.usable.percent) utilisation",
             "cores and disks like the measured ones",
-            "\(Fixed(StorageCost.fullLeader * 1e6, 1)) µs more a payment for the leader of a full shard",
+            StorageCost.assumption,
             "banks \(record.isElsewhere ? "" : "are next to the nodes, and ")take no time",
         ]
         if let cpus = record.cpus { parts.append("each node may use \(cpus.counted("core"))") }

@@ -45,8 +45,18 @@ package struct Forecast: Sendable {
         if hasCarriedPeak == false { return .failed }
         let lacksGateway = record.gateway == nil && requirements.https ?? 0 > 0
         let lacksPeak = record.dirOption != nil && hasCarriedPeak == nil
-        let isChecked = isSLOChecked && check?.hasPassed == true && !lacksGateway && !lacksPeak
+        let isChecked = isSLOChecked && check?.hasPassed == true && wholeLimit == nil && !lacksGateway && !lacksPeak
         return refusal?.verdict ?? (isChecked ? .valid : .unknown)
+    }
+
+    /// The TPS beyond which the whole cluster did not keep up although nothing was full, if that leaves the peak no
+    /// headroom. The advice rests on the curve after the loss, and so does not know this limit if it is lower.
+    var wholeLimit: Double? {
+        let whole = record.curve(.nothing).within(milliseconds: .infinity)
+        guard whole.bottleneck == .latency, let rate = whole.best?.rate, rate < curve.best?.rate ?? 0 else {
+            return nil
+        }
+        return requirements.highestRate > Sizing.usable * rate ? rate : nil
     }
 
     var isSLOChecked: Bool { requirements.slo == record.requirements.slo }
@@ -64,6 +74,9 @@ package struct Forecast: Sendable {
             throw NoAdvice(.unknown, "the run ended before its self-check; run the plan again.")
         }
         guard let best = curve.best else { throw lightLoadMisses }
+        guard record.shares.reduce(0, +) > 0.99, curve.carried.allSatisfy({ !$0.nodes.isEmpty }) else {
+            throw NoAdvice(.unknown, "the trials lack the figures of shards or nodes; measure again.")
+        }
         guard let model, let check, !check.runs.isEmpty, check.runs.allSatisfy({ $0.cores.measured > 0 }) else {
             throw NoAdvice(.unknown, "too few trials passed for a self-check; measure again with this --slo.")
         }
@@ -136,7 +149,10 @@ package struct Forecast: Sendable {
     private var lightLoadMisses: NoAdvice {
         let (slo, latency) = (requirements.slo, curve.lightLatency)
         guard curve.within(milliseconds: .infinity).best != nil, latency.isFinite else {
-            return NoAdvice(.failed, "payments failed even under a light load; 'suanpan load' shows why.")
+            let miss = curve.trials.lazy.compactMap(curve.within(milliseconds: .infinity).slo.miss).first
+            return NoAdvice(
+                .failed,
+                "even a light load was not served (\(miss ?? "no trial")); try a longer --for, on a quiet machine.")
         }
         let step = latency < 100 ? 5.0 : 50
         var looser = (max(latency, slo.milliseconds) / Sizing.usable / step).rounded(.up) * step
@@ -144,7 +160,6 @@ package struct Forecast: Sendable {
         let quantile = slo.quantile.rawValue
         return NoAdvice(
             .failed, "even a light load misses \(slo.name); try --slo \(quantile)=\(looser.plain)ms.",
-            "Under a light load, the \(quantile) reached \(Readable.milliseconds(latency)). More machines do not lower it."
-        )
+            "Under a light load, the \(quantile) reached \(Fixed(latency, 1)) ms. More machines do not lower it.")
     }
 }

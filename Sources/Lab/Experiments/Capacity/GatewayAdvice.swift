@@ -43,7 +43,7 @@ package struct GatewayAdvice: Codable, Hashable, Sendable {
 
     /// The gateways' part of the order.
     var text: String {
-        (machines.map { "\($0.counted("more machine")) for " } ?? "")
+        (machines.map { "\($0.counted("more such machine")) for " } ?? "")
             + "\(sets.counted("set")) of \(gateways.counted("gateway")), a set with \(sizes.text); and "
             + "\(storeBytes.bytes) for \(Self.days) days of their messages"
     }

@@ -14,7 +14,7 @@ package struct NodeCapacity {
     /// The TPS that a node may lead, and that it may lead and follow together.
     private let led: Double
     private let held: Double
-    /// The TPS of the busiest shard in the fastest trial that has met the SLO.
+    /// The TPS of the busiest shard in the fastest trial that has met the SLO, with any number of nodes.
     private let shown: Double
 
     /// - Parameters:
@@ -29,7 +29,9 @@ package struct NodeCapacity {
             let spent = trial.nodes.map { cost.of(rounds: 0, held: $0.work.held, led: $0.work.led) }
             return spent.reduce(cores - cost.perRound * trial.mostRounds, max)
         }
-        shown = (record.shares.max() ?? 0) * (carried.last?.rate ?? 0)
+        // The curve of more nodes has no light trials, so a single pass on it is not enough.
+        let withMoreNodes = record.curve(curve.loss, of: .scaling, curve.slo).carried.dropFirst()
+        shown = (record.shares.max() ?? 0) * max(carried.last?.rate ?? 0, withMoreNodes.last?.rate ?? 0)
 
         // The waiting time in a queue grows as 1 / (1 - utilisation). The more of a trial's latency came from a full
         // resource, the more the model takes over. Until a resource counts as full, the factor is 1.

@@ -1,3 +1,4 @@
+import SuanpanClearingModel
 import SuanpanReports
 import SuanpanText
 import SuanpanWorkload
@@ -40,6 +41,13 @@ package struct PlanRecord: Codable, Hashable, Sendable {
         self.requirements = requirements
     }
 
+    /// Whether a cluster with these numbers can have run. A file may have any.
+    var isPossible: Bool {
+        let counts = [cluster.machines, cluster.nodes, cluster.cities, cluster.replicas]
+        return counts.allSatisfy((1...Limits.maximumNodes).contains) && cpus ?? 1 > 0
+            && (1...Limits.maximumShards).contains(cluster.shards)
+    }
+
     /// The loss that was measured. It is `nothing` if no node could be taken away.
     var loss: Trial.Loss { trials.first { $0.loss != .nothing }?.loss ?? .nothing }
 
@@ -60,9 +68,9 @@ package struct PlanRecord: Codable, Hashable, Sendable {
     /// The curve without the trials that check it. Its capacity is the prediction.
     package func fittedCurve(_ loss: Trial.Loss) -> Curve { curve(loss, of: .curve) }
 
-    /// The curve of the trials with one purpose, judged by the SLO of the run.
-    func curve(_ loss: Trial.Loss, of purpose: Trial.Purpose) -> Curve {
-        Curve(trials.filter { $0.purpose == purpose }, loss: loss, requirements.slo, cpus: cpus)
+    /// The curve of the trials with one purpose.
+    func curve(_ loss: Trial.Loss, of purpose: Trial.Purpose, _ slo: ServiceLevelObjective? = nil) -> Curve {
+        Curve(trials.filter { $0.purpose == purpose }, loss: loss, slo ?? requirements.slo, cpus: cpus)
     }
 
     /// Older programs stored a machine even if nobody had named one.

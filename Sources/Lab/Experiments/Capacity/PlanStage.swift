@@ -136,7 +136,7 @@ package final class PlanStage: TrialCluster {
     // MARK: - Trials
 
     /// With too many payments in flight, authorisation requests would time out in the queues of a slow cluster. With
-    /// too few, a distance or a slow disk would set the rate. So their number doubles while that clearly raises the rate.
+    /// too few, a distance or a slow disk would set the rate. So their number doubles while the rate clearly rises.
     package func maximumRate(seconds: Double) async throws -> Double {
         var maximum = 0.0
         for inFlight in (0..<6).map({ 8_192 << $0 }) {
@@ -179,7 +179,8 @@ package final class PlanStage: TrialCluster {
         var scenario = scenario
         scenario.load.rate = rate.map { RateCurve(max(1, Int($0.rounded()))) }
         scenario.load.seconds = seconds
-        scenario.load.warmUp = seconds / 6
+        // Until the first payments have ended, fewer are served than offered. One takes up to three round trips.
+        scenario.load.warmUp = seconds / 6 + 6 * (latency ?? 0) / 1_000
         scenario.load.connections = 4 * testbed.topology.nodes.count
         // Hardly any machine takes half a million single payments a second.
         let logBytes = StorageCost.Log().bytes(at: rate ?? 5e5) * (seconds + scenario.load.warmUp)

@@ -1,4 +1,5 @@
 import SuanpanClearingModel
+import SuanpanText
 
 /// What a node needs for the payments that it keeps (docs/internals/decisions/0034-runs.md).
 package enum StorageCost {
@@ -42,6 +43,9 @@ package enum StorageCost {
     /// ids. A leader also probes every filter, because ids that a gateway derives from references are random.
     static let fullFollower = 0.4e-6
     static let fullLeader = 4.2e-6
+
+    /// The same for people.
+    static let assumption = "\(Fixed(fullLeader * 1e6, 1)) µs more a payment for a leader that stores days of them"
 
     /// The cores that a node with days of payments needs more than an empty one. The work is in TPS.
     static func cores(for work: NodeWork) -> Double { work.led * fullLeader + work.followed * fullFollower }

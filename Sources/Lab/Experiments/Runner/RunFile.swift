@@ -39,7 +39,9 @@ package struct RunFile: Codable, Sendable {
                 "\(file) has version \(head.version), and this program reads version \(Self.currentVersion): use the "
                     + "program that made it")
         }
-        guard let read = try? JSON.decode(Measurements.self, from: bytes), !read.runs.isEmpty || read.plan != nil else {
+        guard let read = try? JSON.decode(Measurements.self, from: bytes),
+            !read.runs.isEmpty || read.plan?.isPossible == true
+        else {
             throw .configuration("\(file) has no runs, or is damaged: name \(makers)")
         }
         self.init(runs: read.runs, plan: read.plan)
