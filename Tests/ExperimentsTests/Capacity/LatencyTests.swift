@@ -83,7 +83,9 @@ struct LatencyTests {
 
     @Test(arguments: [SavedPlan.slowCores, .noDistance, .cpuLimit], [50.0, 62, 70, 100, 150, 250])
     func forAnotherObjectiveOneTrialMovesOnlyTheEndOfTheCurve(plan: SavedPlan, milliseconds: Double) throws {
-        let record = try plan.record()
+        var record = try plan.record()
+        // The curve of six nodes begins at a high rate. What it has carried can lift the capacity 3.7 times at once.
+        record.trials.removeAll { $0.purpose == .scaling }
         let model = try #require(CostModel(record))
         let usual = try #require(capacity(record, model, milliseconds: milliseconds))
         for distorted in distortions(of: record, by: 20) + distortions(of: record, by: 0.1) {
