@@ -117,7 +117,7 @@ extension TimedProcesses {
             "plan", "--for", "30s", "--mix", "transfers", "--slo", "p50=2s", "--errors", "10%", "--peak", "100",
             "--https", "0%", "--out", "\(cluster.root)/plan.json")
         #expect(plan.out.hasPrefix("This cluster carried the peak of 100 TPS with a node lost."), "\(plan)")
-        #expect(plan.out.contains(plan.code == 0 ? "You need 3 machines" : "No advice: the self-check"), "\(plan)")
+        #expect(plan.out.contains(plan.code == 0 ? "3 machines for the" : "self-check is"), "\(plan)")
         // All nodes are in one city.
         #expect(plan.error.contains("With a node lost: "), "\(plan)")
     }

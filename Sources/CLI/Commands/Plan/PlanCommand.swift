@@ -147,7 +147,7 @@ private func cityLatency(_ text: String) throws -> Double {
     let range = Limits.cityDistance
     guard let milliseconds = Double(seconds: text).flatMap({ UInt32(exactly: ($0 * 1_000).rounded(places: 6)) }),
         range.contains(milliseconds)
-    else { throw ValidationError("give whole milliseconds, from \(range.lowerBound)ms to \(range.upperBound)ms") }
+    else { throw ValidationError("give \(range.lowerBound)ms to \(range.upperBound)ms, in whole milliseconds") }
     return Double(milliseconds)
 }
 
