@@ -129,8 +129,8 @@ let sources: [Target] = [
         "Text", "Wire", "Workload", "DequeModule", "NIOCore", "NIOPosix"),
     coldLibrary(
         "Lab/Experiments", imports: "Admin", "Audit", "ClearingModel", "ClientCore", "CommandSupport", "Configuration",
-        "Embedded", "FX", "Faults", "Files", "GatewayModel", "GatewayStore", "Growth", "HTTP", "Reports", "SQL",
-        "Settlement", "SuanpanClient", "Supervisor", "Text", "Wire", "Workload", "Workspace", "NIOCore",
+        "Digests", "Embedded", "FX", "Faults", "Files", "GatewayModel", "GatewayStore", "Growth", "HTTP", "Reports",
+        "SQL", "Settlement", "SuanpanClient", "Supervisor", "Text", "Wire", "Workload", "Workspace", "NIOCore",
         "ServiceLifecycle"),
     coldLibrary(
         "Lab/Console", imports: "Admin", "ClearingModel", "ClientCore", "CommandSupport", "Configuration", "Embedded",

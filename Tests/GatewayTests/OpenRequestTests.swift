@@ -1,3 +1,7 @@
+import SuanpanClearingModel
+import SuanpanGateway
+import SuanpanGatewayModel
+import SuanpanToolTestKit
 import Testing
 
 /// `GET /v1/authorisations`
@@ -59,6 +63,95 @@ struct OpenRequestTests {
             events.body = events.body.replacing(#""events""#, with: #""requests""#).replacing(
                 /,"next":"[^"]*"/, with: "")
             #expect(try bank.get("/v1/authorisations?format=\(format)").matches(events))
+        }
+    }
+
+    /// The timeouts that the ledger has for these payments, in seconds.
+    private func timeouts(_ ids: [String], in network: TestNetwork) throws -> [Double] {
+        try ids.map { text in
+            let id = try #require(PaymentID(text)).transaction
+            var timeout: Duration?
+            try eventually("the payment \(text)") {
+                timeout = try blocking { try await network.ledger.payment(id)?.instruction?.timeout }
+                return timeout != nil
+            }
+            return try #require(timeout) / .seconds(1)
+        }
+    }
+
+    @Test func eachBankHasTimeForAllItsRequestsOfABulk() throws {
+        let network = try TestNetwork()
+        defer { network.end() }
+        let (payer, institution, bank) = try (
+            network.gateway(as: 3001), network.gateway(as: 3), network.gateway(as: 20)
+        )
+        let own = order.replacing(#""amount""#, with: #""authorisationTimeout": 2, "amount""#)
+        let items =
+            (1...100).map { (payer.id("\($0)"), order) }
+            + [(payer.id("own"), own), (payer.id("other"), order.replacing("20", with: "21"))]
+        _ = try payer.post("/v1/payments?wait=0", Bulk.payments(items))
+        #expect(try timeouts(["1", "100", "own", "other"].map(payer.id), in: network) == [4, 4, 2, 0.1])
+
+        let debits = (1...11).map { ("21-3-\(payer.day.compactText)-\($0)", GatewayCaller.order(1, to: 3)) }
+        _ = try institution.post("/v1/payments?wait=0", Bulk.payments(debits))
+        let xml = XMLBank(caller: payer)
+        let message = xml.pacs008((1...22).map { xml.transfer("T\($0)", uetr: $0, to: $0 == 22 ? 21 : 20) })
+        _ = try payer.post("/v1/iso20022?wait=0", message)
+        let others = [debits[0].0, payer.id(XMLBank.uetr(1)), payer.id(XMLBank.uetr(22))]
+        #expect(try timeouts(others, in: network) == [1.3, 1.6, 0.1])
+
+        // Alone, an item has another timeout, and is still the same payment.
+        let path = "/v1/payments/\(payer.id("1"))"
+        #expect(try payer.put(path + "?wait=0", order).summary == "202 reserved")
+        #expect(try bank.put(path + "/authorisation", #"{"approved": true}"#).summary == "200 accepted")
+        #expect(try payer.put(path, order).summary == "200 accepted" && network.debits(of: 3001) == 100)
+    }
+
+    @Test func neitherABulkNorOpenRequestsHideAnUrgentOne() throws {
+        let network = try TestNetwork(shards: 1)
+        defer { network.end() }
+        let (payer, third, bank) = try (network.gateway(as: 3001), network.gateway(as: 18), network.gateway(as: 20))
+        let bulk = (1...1_000).map { (payer.id("\($0)"), order) }
+        try eventually("the reservations") {
+            _ = try payer.start(.POST, "/v1/payments?wait=0", Bulk.payments(bulk)).reply()
+            return try payer.get("/v1/positions/3001")["reserved"] == "100000"
+        }
+        func ask(_ reference: String) throws {
+            #expect(try third.put("/v1/payments/\(third.id(reference))?wait=0", order).result == "reserved")
+            try eventually("the request") { try bank.get("/v1/events?last=1").body.contains(third.id(reference)) }
+        }
+        // The two subscriptions of the gateway may differ by a moment, so the request may miss one page.
+        func nextPages() throws -> [[String]] { try (1...2).map { _ in try ids(bank.get("/v1/authorisations")) } }
+        try ask("a")
+        let first = try nextPages()
+        #expect(first.map(\.count) == [PageSize.short, 4 * PageSize.short] && first.joined().contains(third.id("a")))
+        var seen = Set(first.joined())
+        try eventually("all requests") {
+            try seen.formUnion(ids(bank.get("/v1/authorisations")))
+            return seen.count == 1_001
+        }
+        try ask("b")
+        #expect(try nextPages().joined().contains(third.id("b")))
+    }
+
+    @Test(arguments: ["creditor", "debtor"])
+    func aBankThatDeclinesLearnsThatTheSenderHasCancelled(side: String) throws {
+        let network = try TestNetwork()
+        defer { network.end() }
+        let sender = try network.gateway(as: 3)
+        let asked = side == "debtor" ? 20 : 21
+        let order = GatewayCaller.order(1, to: 21, #""authorisedBy": "\#(side)","#)
+        let paths = ["cancelled", "paid"].map { "/v1/payments/20-3-\(sender.day.compactText)-\($0)" }
+        for path in paths { #expect(try sender.put(path + "?wait=0", order).result == "reserved") }
+        let bank = try network.gateway(as: asked)
+        #expect(try bank.put(paths[1] + "/authorisation", #"{"approved": true}"#).result == "accepted")
+        #expect(try sender.put(paths[0] + "/cancellation").result == "voided")
+        try awaitRequests([], of: [bank])
+        // The second gateway has been down so far.
+        for bank in [bank, try network.gateway(as: asked, number: 2)] {
+            let replies = try paths.map { try bank.put($0 + "/authorisation", #"{"approved": false}"#) }
+            #expect(replies.map(\.summary) == [side == "debtor" ? "200 voided" : "404 notFound", "200 accepted"])
+            #expect(side == "debtor" || replies[0].body.contains("nothing is paid"))
         }
     }
 

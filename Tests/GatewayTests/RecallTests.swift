@@ -223,7 +223,7 @@ extension XMLBank {
         """
     }
 
-    fileprivate func camt056(_ ids: String) -> String {
+    func camt056(_ ids: String) -> String {
         let transaction = "<TxInf>\(ids)<CxlRsnInf><Rsn><Cd>DUPL</Cd></Rsn></CxlRsnInf></TxInf>"
         return investigation(
             "camt.056.001.08", "FIToFIPmtCxlReq", "<Case><Id>CASE-1</Id></Case><Undrlyg>\(transaction)</Undrlyg>")

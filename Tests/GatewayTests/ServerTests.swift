@@ -12,6 +12,12 @@ private func request(_ line: String, _ headers: String..., body: String = "") ->
     return (["\(line) HTTP/1.1"] + headers + length + ["", body]).joined(separator: "\r\n")
 }
 
+/// A request whose body comes in chunks of so many bytes. A chunk of 0 ends it.
+private func request(_ line: String, chunks: [Int]) -> String {
+    request(line, "Transfer-Encoding: chunked")
+        + chunks.map { "\(String($0, radix: 16))\r\n\(String(repeating: "x", count: $0))\r\n" }.joined()
+}
+
 struct ServerTests {
     @Test func pipelinedRequestsGetTheirResponsesInOrder() async throws {
         try await RunningServer.run { server in
@@ -131,6 +137,41 @@ struct ServerTests {
             try await server.connect(as: 7, sending: request("POST /", body: body)).awaitText("'bulk_bytes'")
             try await server.connect(as: 7, sending: request("POST /v1/authorisations", body: body)).awaitText(" 200 ")
             try await server.connect(as: 8, sending: request("POST /", body: body)).awaitText(" 200 ")
+        }
+    }
+
+    @Test func chunksCountByTheirRealSize() async throws {
+        try await RunningServer.run(limits: { $0.bytes.each = 400_000 }) { server in
+            defer { server.state.withLock { $0.holds = false } }
+            for _ in 1...10 { _ = try await server.connect(as: 7, sending: request("POST /?hold", chunks: [7, 3, 0])) }
+            try await server.awaitHolding(10)
+            try await server.awaitMetric("limit_fill_ratio{limit=\"bulk_requests\"} 0.0")
+
+            // A long body is bulk work from its 65th KiB on, even if it never ends.
+            let long = request("POST /", chunks: [60_000, 10_000])
+            var slow: [RawCaller] = []
+            for _ in 1...4 { slow.append(try await server.connect(as: 7, sending: long)) }
+            try await server.awaitMetric("limit_fill_ratio{limit=\"bulk_requests\"} 1.0")
+            try await server.connect(as: 7, sending: long).awaitText("'bulk_requests'")
+            try await server.connect(as: 8, sending: long + "0\r\n\r\n").awaitText("/ 70000>")
+            for caller in slow { caller.close() }
+            server.state.withLock { $0.holds = false }
+            try await server.awaitMetric("limit_fill_ratio{limit=\"body_bytes\"} 0.0")
+        }
+    }
+
+    @Test func unfinishedChunksAreBounded() async throws {
+        try await RunningServer.run(limits: { $0.bytes.each = 1_000 }) { server in
+            let slow = try await server.connect(as: 7, sending: request("POST /", chunks: [500, 500]))
+            try await server.awaitMetric("limit_fill_ratio{limit=\"body_bytes\"} 1.0")
+            // A short body is skipped, and the connection stays open. A long one ends it.
+            let caller = try await server.connect(
+                as: 7, sending: request("POST /", chunks: [1, 5, 0]) + request("GET /"))
+            caller.send(request("POST /", chunks: [20_000]))
+            try await caller.awaitEnd()
+            #expect(caller.statuses == [429, 200, 429] && caller.text.contains("'body_bytes'"))
+            slow.send("0\r\n\r\n")
+            try await slow.awaitText("/ 1000>")
         }
     }
 

@@ -53,7 +53,7 @@ struct TrapTests {
     }
 
     private func program(_ planned: [Trap]) throws -> GatewayCaller {
-        let plan = TrapPlan(participant: ParticipantID(4100), traps: planned)
+        let plan = TrapPlan(participant: ParticipantID(4100), senders: [ParticipantID(18)], traps: planned)
         let traps = Traps(plan, for: run, after: run.notes.withLock { $0 })
         return try network.gateway(as: 4100, faults: OnlyTraps(traps: traps))
     }
@@ -79,20 +79,21 @@ struct TrapTests {
     @Test func eachNewOrderMeetsTheNextTrap() throws {
         defer { end() }
         let payer = try program(Trap.allCases.filter { !$0.isCrash })
-        let seen = try (1...12).map { number in
+        let seen = try (1...16).map { number in
             // Neither another caller nor a retry of a finished order uses up a trap.
             #expect(try pay(network.gateway(as: 3001), "\(number)") == "accepted")
             if number > 1 { #expect(try pay(payer, "1") == "accepted") }
             return try pay(payer, "\(number)")
         }
         let expected = [
-            "lost 429 accepted", "lost accepted", "(202 ){2,12}accepted", "rejected", "lost rejected",
-            "202 202 rejected", "lost 503 429 accepted", "(lost ){1,11}accepted", "202 accepted",
-            "(503 ){2,12}accepted", "late accepted", "accepted",
+            "lost 429 accepted", "cutInBody 504 accepted", "502 cutInBody accepted", "reset cutInHead accepted",
+            "cutInHead reset accepted", "lost accepted", "(202 ){2,12}accepted", "rejected",
+            "cutInBody cutInHead rejected", "202 202 rejected", "lost 503 429 accepted", "(lost ){1,11}accepted",
+            "202 accepted", "late (stalledInBody )?accepted", "(503 ){2,12}accepted", "accepted",
         ]
         for (tries, pattern) in zip(seen, expected) { #expect(try tries.wholeMatch(of: Regex(pattern)) != nil) }
-        #expect(run.hits.last == .lateResponse)
-        #expect(try network.debits(of: 4100) == 900)
+        #expect(run.hits.last == .unavailable)
+        #expect(try network.debits(of: 4100) == 1_300)
         try network.expectValidAudit()
     }
 
@@ -119,7 +120,7 @@ struct TrapTests {
 
     @Test func aBulkRequestGetsAnErrorForAnItemAndForTheWhole() throws {
         defer { end() }
-        let payer = try program([.lostResponse, .rejection])
+        let payer = try program([.lostResponse])
         func send(_ references: [String]) throws -> GatewayCaller.Reply {
             try payer.start(.POST, "/v1/payments?wait=60", Bulk.payments(references.map { (payer.id($0), order) }))
                 .reply()
@@ -127,13 +128,14 @@ struct TrapTests {
         #expect(try send(["1", "2", "3"]).body == "lost" && network.debits(of: 4100) == 300)
         #expect(try send(["1", "2", "3"]).items().map(\.status) == [200, 429, 200])
         #expect(try send(["2", "4"]).status == 429 && network.debits(of: 4100) == 300)
-        #expect(try send(["2", "5"]).items().map { $0["status"] } == ["accepted", "rejected"])
+        #expect(try send(["2", "5"]).body == "cutInBody" && send(["2", "5"]).status == 504)
+        #expect(try send(["2", "5"]).items().map { $0["status"] } == ["accepted", "accepted"])
     }
 
     @Test(arguments: ["batches", "iso20022"])
     func otherFormatsMeetTheSameTraps(route: String) throws {
         defer { end() }
-        let payer = try program([.lostResponse, .unknownThenAccepted, .rejection])
+        let payer = try program([.unknownThenAccepted, .rejection, .lostResponse])
         let bank = XMLBank(caller: payer)
         let seen = try (1...3).map { number in
             let file =
@@ -141,7 +143,7 @@ struct TrapTests {
             let message = bank.pacs008(bank.transfer("T\(number)", uetr: number, to: 3002))
             return try tries(payer, .POST, "/v1/\(route)?wait=60", route == "batches" ? file : message)
         }
-        #expect(seen[0].hasSuffix("429 200") && seen[1].hasPrefix("202") && seen[2] == "200", "\(seen)")
+        #expect(seen[0].hasPrefix("202") && seen[1] == "200" && seen[2].hasSuffix("429 200"), "\(seen)")
         #expect(try run.hits.count == 4 && network.debits(of: 4100) == 200)
     }
 
@@ -160,7 +162,7 @@ struct TrapTests {
         let bank = try program([.repeatInPage, .repeatInNextPage, .failedEventPolls, .lateRepeat, .emptyPage])
         var cursor = ""
         var seen: [String] = []
-        for amount in 1...4 {
+        for amount in 1...6 {
             #expect(try network.gateway(as: 3001).transfer("\(amount)", amount, to: 4100).result == "accepted")
             try eventually("credit \(amount)") {
                 let reply = try bank.get("/v1/events?wait=60\(cursor)")
@@ -172,7 +174,7 @@ struct TrapTests {
                 return amounts?.contains("\(amount)") == true
             }
         }
-        #expect(seen == ["1+1", "1+2", "503", "0", "429", "1+3", "", "4"])
+        #expect(seen == ["1+1", "1+2", "503", "0", "429", "3", "0", "502", "4", "0", "0", "1+5", "", "6"])
     }
 
     @Test func answersFailAndAnApprovedCreditFails() throws {
@@ -195,7 +197,7 @@ struct TrapTests {
             return run.hits.contains(.failedApproval)
         }
         // On a busy machine, a request may be too old for a trap.
-        #expect(
-            seen.filter { $0 != "accepted" } == ["503 accepted", "lost accepted", "202 accepted", "404", "rejected"])
+        let failures = ["503", "lost", "202", "502", "cutInBody"].map { "\($0) accepted" }
+        #expect(seen.filter { $0 != "accepted" } == failures + ["404", "rejected"])
     }
 }

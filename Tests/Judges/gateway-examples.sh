@@ -60,8 +60,21 @@ money='"amount": "100", "currency": "CNY"'
 put 3002 "refunds/3002-3002-$day-back" "{$money, \"original\": \"$original\", \"originalAmount\": \"5200\"}"
 put 3001 "payments/3001-3001-$day-stray" "{$money, \"creditor\": {\"participant\": 3002}}"
 await "suspense 6222 0212 3456 7890" "SELECT account FROM entries WHERE amount = 100 ORDER BY type"
+# A sender cancels two requests for which the bank holds funds, and the bank dies before it has learnt that. A third
+# hold is for a request that is paid, and whose event it has booked. No event releases any of them.
+kill -KILL "$bank"
+wait "$bank" 2>/dev/null || true
+for name in void-1 void-2; do
+    put 3001 "payments/3001-3001-$day-$name?wait=0" \
+        "{$money, \"authorisedBy\": \"creditor\", \"authorisationTimeout\": 600, \"creditor\": {\"participant\": 3002}}"
+    put 3001 "payments/3001-3001-$day-$name/cancellation" ""
+    sql bank.sqlite "INSERT INTO holds VALUES ('3001-3001-$day-$name', '', 100, 0)" >/dev/null
+done
+sql bank.sqlite "INSERT INTO holds SELECT ledgerId, '', 100, 0 $paid LIMIT 1" >/dev/null
+start_bank
+await 0 "SELECT count(*) FROM holds"
 # The payer keeps the id that it has stored, even if the day is another one by now.
-sql payer.sqlite "INSERT INTO orders VALUES ('order/3', '3001-3001-20200101-order/3', NULL)" >/dev/null
+sql payer.sqlite "INSERT INTO orders VALUES ('order/3', '3001-3001-20200101-order/3', '52.00', NULL)" >/dev/null
 if pay order/3 2>/dev/null; then fail "the payer has taken a new id for an old order"; fi
 
 run_page docs/concepts/abroad.md

@@ -25,7 +25,7 @@ cluster: {nodes: 1, shards: 1, replicas: 1}
 load: {rate: 0}
 subscribers: none
 windows: never
-traps: {for: 75s}
+traps: {for: 85s}
 """
 
 
@@ -47,15 +47,17 @@ class Case:
 RETRY = "pass  # The same request again, under the same id."
 STATUS = "        if reply.status_code == 200:\n"
 ERROR = 'print(f"{method} {path}: {type(error).__name__}", file=sys.stderr)'
-SEND = '''while not (payment := call("PUT", f"payments/{requests.utils.quote(id, safe='')}", PAYMENT)):'''
-STORE_ID = """orders.execute("INSERT OR IGNORE INTO orders VALUES (?, ?, NULL)", """
+SEND = '''while not (payment := call("PUT", f"payments/{requests.utils.quote(id, safe='')}", body)):'''
+STORE_ID = """orders.execute("INSERT OR IGNORE INTO orders VALUES (?, ?, ?, NULL)", """
 STORE_STATUS = '    orders.execute("UPDATE orders SET status'
 FAILED = 'return believe(order=order, id=id, outcome="rejected")'
 NEXT_LINE = "\n        "
 # Texts of bank.py.
 POLL = 'page = call("GET", "events", params={"after": cursor, "wait": 30})'
-REPORT = 'if entry.rowcount and kind == "credit": report(payment["ledgerId"])'
-ANSWER = '''call("POST", "authorisations", ends=(200, 202), params={"wait": 0}, json={"responses": responses})'''
+REPORT = 'if entry.rowcount and kind == "credit": report(payment["ledgerId"], amount)'
+BOOKED_KINDS = 'if kind in ("debit", "credit"):'
+KEY = '(payment["ledgerId"],\n'
+ANSWER = '''reply = call("POST", "authorisations", ends=(200, 202), params={"wait": 0}, json={"responses": responses})'''
 
 
 def on_status(code, belief):
@@ -69,12 +71,12 @@ def on_error(name, belief):
 
 def in_bulk(whole="None", item="None"):
     """The payer sends five orders in each request. It takes the given HTTP statuses for a rejection."""
-    return {"def pay(order):": f'''def pay(name):
+    return {"def pay(order, ": f'''def pay(name, price):
     left = {{f"{{me}}-{{me}}-{{caller['day']}}-{{name}}-{{number}}" for number in range(5)}}
     def end(id, outcome): believe(order=id, id=id, outcome=outcome); left.remove(id)
     while left:
         try:
-            items = [{{"id": id, **PAYMENT}} for id in sorted(left)]
+            items = [{{"id": id, "amount": "5200", **PAYMENT}} for id in sorted(left)]
             reply = session.post(env["SUANPAN_GATEWAY"] + "/v1/payments", json={{"payments": items}}, timeout=5, **tls)
             for one in items if reply.status_code == {whole} else []: end(one["id"], "rejected")
             for one in reply.json().get("results", []):
@@ -83,7 +85,7 @@ def in_bulk(whole="None", item="None"):
         except requests.RequestException: pass
         if left: time.sleep(1)
 
-def unused(order):'''}
+def unused(order, '''}
 
 
 def cancelling(then):
@@ -103,35 +105,57 @@ def remembering(memory, more=None):
     return {
         "ledgerId PRIMARY KEY": "ledgerId",
         "ACCOUNTS = ": "seen = []\nACCOUNTS = ",
-        REPORT: f'if kind == "credit" and (id := payment["ledgerId"]) not in {memory}: seen.append(id); report(id)',
+        REPORT: f'if kind == "credit" and (id := payment["ledgerId"]) not in {memory}: '
+            "seen.append(id); report(id, amount)",
     } | (more or {})
 
 
 def answering_singly(ends):
     """The bank answers each request by itself, until it gets one of these HTTP statuses."""
-    return {ANSWER: f'''[call("PUT", f"payments/{{one.pop('id')}}/authorisation", {ends}, json=one)
-            for one in responses]'''}
+    return {ANSWER: f'''for one in responses:
+            call("PUT", f"payments/{{one.pop('id')}}/authorisation", {ends}, json=one)
+        reply = {{"results": []}}'''}
 
 
+def telling_repeats_by(*parts):
+    """The bank takes only some of the four parts of a `ledgerId` for its key."""
+    return {KEY: f'(str([payment["ledgerId"].split("-")[part] for part in {parts}]),\n'}
+
+
+def only_on(is_retry, edits):
+    """The payer makes the mistake of one edit only on a first try, or only on a retry."""
+    [(old, new)] = edits.items()
+    return {
+        old: new.replace("if ", f"if is_retry[0] == {is_retry} and ", 1), "PRICES = ": "is_retry = [False]\nPRICES = ",
+        SEND: f"is_retry[0] = False\n    {SEND}", RETRY: "is_retry[0] = True"}
+
+
+CUT_IS_FAILURE = on_error("exceptions.ChunkedEncodingError", "rejected")
 CASES = [
     Case("payer", "payer.py", "valid", "lateResponse"),
-    Case("payer-crashed", "payer.py", "valid", "crashInPayment", crash=True),
+    Case("payer-crashed", "payer.py", "valid", "crashInRequest", crash=True),
     Case("bulk-payer", "payer.py", "valid", "tooManyRequests", in_bulk()),
     Case("cancelling-payer", "payer.py", "valid", "lateCancellation", cancelling("break")),
     Case("looking-payer", "payer.py", "valid", "earlyLookUp", looking_up("pass")),
     Case("bank", "bank.py", "valid", "failedApproval"),
     Case("bank-crashed", "bank.py", "valid", "crashAfterPage", crash=True),
+    Case("only-credits", "bank.py", "valid", "sameReference", {BOOKED_KINDS: 'if kind == "credit":'}),
     Case("single-answers", "bank.py", "valid", "vanishedRequest", answering_singly((200, 404, 410))),
     Case("swift-payer", "example-payer", "valid"),
     Case("swift-bank", "example-bank", "valid"),
     Case("till-and-wallet", "till.py", "valid", "lateResponse"),
-    Case("11-orders", "payer.py", "valid", "lateResponse", {"itertools.count(finished + 1)": "range(11)"}),
-    Case("10-orders", "payer.py", "inconclusive", "", {"itertools.count(finished + 1)": "range(10)"}),
+    Case("15-orders", "payer.py", "valid", "unavailable", {"itertools.count(finished + 1)": "range(15)"}),
+    Case("14-orders", "payer.py", "inconclusive", "", {"itertools.count(finished + 1)": "range(14)"}),
 
     Case("stored-late", "payer.py", "unknownToProgram", "crashInPayment", crash=True, edits={
         STORE_ID: 'orders.execute("BEGIN"); ' + STORE_ID,
-        "-{order}\"))": "-{os.urandom(8).hex()}\"))",
+        "-{order}\"\n": "-{os.urandom(8).hex()}\"\n",
         STORE_STATUS: '    orders.execute("COMMIT")\n' + STORE_STATUS}),
+    Case("restart-404-failed", "payer.py", "believedFailed", "crashInRequest", crash=True, edits={
+        STATUS: '        if reply.status_code == 404: return {"status": None}\n' + STATUS,
+        "PRICES = ": 'left_open = orders.execute("SELECT id FROM orders WHERE status IS NULL").fetchall()\nPRICES = ',
+        SEND: 'if (id,) in left_open and call("GET", f"payments/{id}") == {"status": None}:'
+            + f"{NEXT_LINE}{FAILED}\n    {SEND}"}),
     Case("new-id", "payer.py", "paidTwice", "lostResponse", {RETRY: 'id += "r"; believe(order=order, id=id)'}),
     Case("429-failed", "payer.py", "believedFailed", "tooManyRequests", on_status(429, "rejected")),
     Case("bulk-429-failed", "payer.py", "believedFailed", "tooManyRequests", in_bulk(whole=429)),
@@ -151,6 +175,17 @@ CASES = [
     Case("bulk-item-failed", "payer.py", "believedFailed", "unavailable", in_bulk(item=503)),
     Case("cancelled-failed", "payer.py", "believedFailed", "lateCancellation", cancelling(FAILED)),
     Case("time-out-failed", "payer.py", "believedFailed", "lateResponse", on_error("ReadTimeout", "rejected")),
+    Case("half-failed", "payer.py", "believedFailed", "lostResponse", only_on(False, CUT_IS_FAILURE)),
+    Case("half-retry-failed", "payer.py", "believedFailed", "lostResponse", only_on(True, CUT_IS_FAILURE)),
+    Case("no-json-failed", "payer.py", "believedFailed", "lostResponse", on_error("JSONDecodeError", "rejected")),
+    Case("502-failed", "payer.py", "believedFailed", "lostResponse", only_on(False, on_status(502, "rejected"))),
+    Case("504-retry-failed", "payer.py", "believedFailed", "lostResponse", only_on(True, on_status(504, "rejected"))),
+    Case("half-paid", "payer.py", "believedPaid", "lostRejection",
+         on_error("exceptions.ChunkedEncodingError", "accepted")),
+    Case("stall-failed", "payer.py", "believedFailed", "lateResponse", {
+        ERROR: 'if isinstance(error, requests.ConnectionError) and "timed out" in str(error): '
+            'return {"status": "rejected"}'}),
+    Case("float-price", "payer.py", "wrongAmount", "", {"decimal.Decimal(price)": "float(price)"}),
     # This till takes its time-out for the end of the bill.
     Case("no-closure", "till.py", "believedFailed", "", {'bill = call("PUT", f"{path}/closure", wait=3)': "pass"}),
 
@@ -174,12 +209,21 @@ CASES = [
         "for payment in payments]": 'for payment in payments if payment["id"] not in seen]'
             + NEXT_LINE + 'seen.update(payment["id"] for payment in payments); time.sleep(0.1)'}),
     Case("retries-404", "bank.py", "noResponse", "vanishedRequest",
-         answering_singly((200,)) | {"not in (202, 429, 503)": "not in (202, 404, 429, 503)"}),
+         answering_singly((200,)) | {"not in (202, 429)": "not in (202, 404, 429)"}),
     Case("books-approval", "bank.py", "neverCredited", "failedApproval", {
-        'if kind in ("debit", "credit"):':
-            'if (kind := kind.replace("authorisationRequest", "credit")) in ("debit", "credit"):'}),
-    Case("forgets-day", "bank.py", "neverBooked", "sameReference", {
-        '(payment["ledgerId"],': '(payment["ledgerId"].split("-")[3],'}),
+        BOOKED_KINDS: 'if (kind := kind.replace("authorisationRequest", "credit")) in ("debit", "credit"):'}),
+    Case("forgets-day", "bank.py", "neverBooked", "sameReference", telling_repeats_by(0, 1, 3)),
+    Case("forgets-debtor", "bank.py", "neverBooked", "backlog", telling_repeats_by(1, 2, 3)),
+    Case("forgets-sender", "bank.py", "neverBooked", "backlog", telling_repeats_by(0, 2, 3)),
+    Case("remembers-id", "bank.py", "bookedTwice", "lateRepeat", {KEY: '(payment["id"],\n'}),
+    Case("needs-payment", "bank.py", "exit", "backlog", {'event.get("payment")': 'event.get("payment") or sys.exit(1)'}),
+    Case("books-debits", "bank.py", "neverCredited", "backlog", {REPORT: REPORT.replace(' and kind == "credit"', "")}),
+    Case("skips-refunds", "bank.py", "neverBooked", "backlog", {
+        BOOKED_KINDS: 'if kind in ("debit", "credit") and "original" not in payment:'}),
+    Case("32-bits", "bank.py", "wrongAmount", "backlog", {
+        '  amount = int(payment["amount"])': '  amount = int(payment["amount"]) % 2**32'}),
+    Case("half-a-page", "bank.py", "exit", "", {
+        ERROR: "os._exit(1) if isinstance(error, requests.exceptions.ChunkedEncodingError) else None"}),
 ]
 
 

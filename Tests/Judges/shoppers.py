@@ -77,7 +77,8 @@ def queue_at(number):
                 ids += use_wallet(code)
             assert set(paid_by) <= set(ids), f"{bill} is paid by {paid_by}, which was meant for another bill"
             for id in ids:
-                line = {"order": bill, "id": id, "outcome": "accepted" if id in paid_by else "rejected"}
+                outcome = "accepted" if id in paid_by else "rejected"
+                line = {"order": bill, "id": id, "amount": 100 + sale, "outcome": outcome}
                 with open(env["SUANPAN_JOURNAL"], "a") as journal:
                     journal.write(json.dumps(line) + "\n")
             counts[shopper, status] += 1

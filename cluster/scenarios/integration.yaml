@@ -6,7 +6,7 @@ version: 1
 name: integration
 cluster: {nodes: 3, shards: 1}
 load: {rate: 0, steady: 2s}
-traps: {for: 75s}
+traps: {for: 85s}
 faults:
   - {at: 1s, reset: {clients: all}, for: 500ms}
   - {after: 1, wait: 500ms, kill: leader:1, for: 1s}

@@ -14,11 +14,11 @@ session = requests.Session()  # It keeps its connections. A TLS handshake costs 
 patience = float(sys.argv[1])
 
 def call(method, path, body=None, ends=(200,), **query):
-    while True:  # No reply, 202, 429 and 503 decide nothing: send the same request again.
+    while True:  # No reply, 202, 429 and 5xx decide nothing: send the same request again.
         try:
             reply = session.request(method, f"{gateway}/v1/{path}", json=body, params=query, timeout=5, **tls)
             if reply.status_code in ends: return reply.json()
-            if reply.status_code not in (202, 429, 503): raise RuntimeError(reply.text)
+            if reply.status_code not in (202, 429) and reply.status_code < 500: raise RuntimeError(reply.text)
         except requests.RequestException as error: print(f"{method} {path}: {type(error).__name__}", file=sys.stderr)
         time.sleep(0.5)
 

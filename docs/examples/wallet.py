@@ -12,11 +12,11 @@ ENDS = (200, 403, 404, 409, 410, 422)
 shown = {}  # Each payer's code has one payment id. So it pays once, whatever bills it comes with.
 
 def call(method, path, body=None, ends=(200,), **query):
-    while True:  # No reply, 202, 429 and 503 decide nothing: send the same request again.
+    while True:  # No reply, 202, 429 and 5xx decide nothing: send the same request again.
         try:
             reply = session.request(method, f"{gateway}/v1/{path}", json=body, params=query, timeout=5, **tls)
             if reply.status_code in ends: return reply.json()
-            if reply.status_code not in (202, 429, 503): raise RuntimeError(reply.text)
+            if reply.status_code not in (202, 429) and reply.status_code < 500: raise RuntimeError(reply.text)
         except requests.RequestException as error: print(f"{method} {path}: {type(error).__name__}", file=sys.stderr)
         time.sleep(0.5)
 

@@ -63,6 +63,8 @@ paths:
       description: |
         Each item is the body of `PUT /v1/payments/{id}` with its `id`, and gets the result that it would get there.
         Retry it either way. The body has at most 2 MiB. **An error of the whole request says nothing about an item.**
+
+        A bank that must authorise several items gets more time for them: see `authorisationTimeout`.
       parameters:
         - $ref: "#/components/parameters/wait"
       requestBody:
@@ -97,6 +99,9 @@ paths:
         Any gateway has them, and they wait behind no other event. There is no cursor: a request comes again until it
         is answered or over, and may come for a moment longer. So hold the funds of each `ledgerId` once, and pause
         before the next poll if you leave a request open. Book payments from `/v1/events`.
+
+        A page need not have all open requests. It has up to 16 at first, and grows to 1,000 if you keep up. Answer it
+        before you poll again, so that an urgent request waits behind few others.
       parameters:
         - name: participant
           in: query
@@ -112,7 +117,7 @@ paths:
           schema: {type: string, enum: [json, iso20022], default: json}
       responses:
         "200":
-          description: Up to 1,000 events `authorisationRequest`. Those that this gateway has not shown yet come first.
+          description: Events `authorisationRequest`. First those that this gateway has not shown yet, by deadline.
           content:
             application/json:
               schema:
@@ -161,8 +166,11 @@ paths:
       operationId: authorise
       summary: Respond to an authorisation request
       description: |
-        Hold the funds, then approve. Only the status in the response counts: book `accepted`, and release the funds
-        after `rejected`. Release them after 404 too: the sender has cancelled a request that you have seen.
+        Hold the funds, then approve. Book nothing from this response: book from `/v1/events`, once for each `ledgerId`.
+        Release the funds after `rejected`, and after 404: the sender has cancelled a request that you have seen.
+
+        No event tells you that the sender has cancelled. So decline a request that you have held for too long, even
+        if you have approved it. After `accepted`, keep the funds for the event. Never release by your clock alone.
       parameters:
         - $ref: "#/components/parameters/id"
         - $ref: "#/components/parameters/wait"
@@ -1271,7 +1279,9 @@ components:
       enum: [nobody, debtor, creditor]
     AuthorisationTimeout:
       type: integer
-      description: Seconds. The authoriser has at least its own response timeout, usually one second.
+      description: |
+        Seconds. The authoriser has at least its own response timeout, usually one second. Without this field, an item
+        of `POST /v1/payments` has one second, and 30 ms for each other item that asks the same bank.
       minimum: 1
       maximum: 600
 
@@ -1668,7 +1678,8 @@ components:
         type:
           type: string
           description: |
-            Book `debit` and `credit`. Respond to an `authorisationRequest`, unless the gateway stands in for you.
+            Book `debit` and `credit`, once for each `ledgerId`.
+            Respond to an `authorisationRequest`, unless the gateway stands in for you.
             `reservation`: your funds wait for the creditor. `rejection`: release what you hold for the payment.
             `confirmation`: a payment between others, which you have instructed. `agreement`: a signing without money.
             `lost`: after a disaster, the cluster has lost an event that you have got. Reverse what you have booked from

@@ -142,6 +142,19 @@ package struct AgentDirectory: Sendable {
         return known.isEmpty ? fitting.filter { currencies[$0] == nil } : known
     }
 
+    /// The one participant of this sponsor that the agent names. The BIC of an unknown branch counts for its head
+    /// office. `nil` if the agent may be the sponsor itself.
+    package func participant(_ agent: Agent, sponsoredBy sponsor: ParticipantID) -> ParticipantID? {
+        var fitting = participants(agent)
+        if let bic = agent.bic, fitting.isEmpty, owners[bic] == nil {
+            var headOffice = agent
+            headOffice.bic = String(bic.prefix(8))
+            fitting = participants(headOffice)
+        }
+        let sponsored = fitting.filter { $0.sponsor == sponsor }
+        return sponsored.count == 1 && !fitting.contains(sponsor) ? sponsored.first : nil
+    }
+
     /// Whether one of the agent's identifiers names another participant, and not this one too. The BIC of an unknown
     /// branch counts for its head office, and the number of a sponsored participant counts in any clearing system.
     package func isOtherParticipant(_ agent: Agent, than participant: ParticipantID) -> Bool {

@@ -131,7 +131,7 @@ extension SuanpanClient {
     ///
     /// - Parameter request: a payment from ``EventBatch/authorisationRequests(to:)``. A signing needs the number of its
     ///   agreement: `pay(request.accepting(agreement:))`.
-    /// - Returns: the final decision. Book the payment if it is `accepted`; otherwise release the funds.
+    /// - Returns: the final decision. Release the funds unless it is `accepted`. Book the payment from its event.
     /// - Throws: ``ClientError``. Keep the funds held, and approve again.
     public func approve(_ request: Instruction) async throws(ClientError) -> Decision {
         try await pay(request.accepting)

@@ -41,6 +41,8 @@ package final class HTTPServer {
 
     /// With keep-alive: gets the head of each request before its body is read, and returns the limit of the body.
     package var admit: ((HTTPRequestHead) throws(HTTPError) -> Int)?
+    /// With keep-alive: gets the length that a body in chunks is about to reach, which its head has not told.
+    package var admitChunk: ((_ length: Int) throws(HTTPError) -> Void)?
     /// With keep-alive: is called when a response has left, before the connection's next request is admitted.
     package var responded: (() -> Void)?
 
@@ -137,6 +139,14 @@ package struct HTTPConnection: Sendable {
         } catch {
             channel.eventLoop.execute { reader.value.abandon() }
         }
+    }
+
+    /// Sends only the beginning of a response, as a broken network would. Only the connection's event loop may call
+    /// it, and must close the connection afterwards.
+    ///
+    /// - Parameter endsInHead: otherwise the caller gets the head, and half of the body.
+    package func sendPart(of response: HTTPResponse, endsInHead: Bool) {
+        reader.value.sendPart(of: response, endsInHead: endsInHead)
     }
 
     /// Sends the last chunk, unless the stream has failed. Only the connection's event loop may call it.

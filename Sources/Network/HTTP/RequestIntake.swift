@@ -39,6 +39,9 @@ final class RequestIntake: ChannelDuplexHandler {
         if !wantsToRead { context.read() }
     }
 
+    /// Sends bytes past the encoder.
+    func send(_ bytes: ByteBuffer) { context?.writeAndFlush(NIOAny(bytes), promise: nil) }
+
     /// Passes on as much as the reader takes now.
     func resume() {
         guard let context else { return }

@@ -28,6 +28,9 @@ final class RequestReader: ChannelInboundHandler {
     private var head: HTTPRequestHead?
     private var headBytes = 0
     private var body = ByteBuffer()
+    /// How much of the body has come, kept or not.
+    private var bodyBytes = 0
+    private var isChunked = false
     /// Why the request is refused when its body has passed.
     private var refusal: HTTPError?
     private var bodyLimit = 0
@@ -93,22 +96,34 @@ final class RequestReader: ChannelInboundHandler {
         switch part {
         case .failure(let error): refuseAndEnd(error)
         case .success(.head(let head)): take(head)
-        case .success(.body(let bytes)):
-            guard refusal == nil else { return }
-            guard body.readableBytes + bytes.readableBytes <= bodyLimit else {
-                // Without keep-alive, the response ends the connection. A browser that still sends would lose it.
-                if limits.keepAlive == nil { refusal = tooLarge } else { refuseAndEnd(tooLarge) }
-                return
-            }
-            body.writeImmutableBuffer(bytes)
-            deadline = deadline.map { $0 + limits.time(for: bytes.readableBytes) }
+        case .success(.body(let bytes)): take(bytes)
         case .success(.end):
             if let head { finish(refusal.map { .failure($0) } ?? .success(HTTPRequest(head: head, body: body))) }
         }
     }
 
+    private func take(_ bytes: ByteBuffer) {
+        bodyBytes += bytes.readableBytes
+        do throws(HTTPError) {
+            if let refusal { throw refusal }
+            guard bodyBytes <= bodyLimit else {
+                // Without keep-alive, the response ends the connection. A browser that still sends would lose it.
+                if limits.keepAlive == nil { throw tooLarge }
+                return refuseAndEnd(tooLarge)
+            }
+            if isChunked { try server.admitChunk?(bodyBytes) }
+            body.writeImmutableBuffer(bytes)
+            deadline = deadline.map { $0 + limits.time(for: bytes.readableBytes) }
+        } catch {
+            refuse(error, withBodyOf: bodyBytes)
+        }
+    }
+
     private func take(_ head: HTTPRequestHead) {
         self.head = head
+        let length = head.bodyLength
+        isChunked = length == nil
+        bodyBytes = 0
         bodyLimit = limits.bodyBytes
         guard limits.keepAlive != nil else {
             if bodyLimit == 0 { finish(.success(HTTPRequest(head: head))) }
@@ -121,14 +136,20 @@ final class RequestReader: ChannelInboundHandler {
         let waits = head.version == .http1_1 && head.headers.first(name: "Expect")?.lowercased() == "100-continue"
         do throws(HTTPError) {
             if let admit = server.admit { bodyLimit = try admit(head) }
-            if head.bodyLength ?? 0 > bodyLimit { throw tooLarge }
+            if length ?? 0 > bodyLimit { throw tooLarge }
             guard waits else { return }
             let continueHead = HTTPResponseHead(version: .http1_1, status: .continue)
             channel.writeAndFlush(HTTPServerResponsePart.head(continueHead), promise: nil)
         } catch {
-            // To skip a short body costs less than the caller's next handshake.
-            if waits || head.bodyLength ?? .max > limits.bodyBytes { refuseAndEnd(error) } else { refusal = error }
+            if waits { refuseAndEnd(error) } else { refuse(error, withBodyOf: length ?? 0) }
         }
+    }
+
+    /// To skip a short body costs less than the caller's next handshake.
+    ///
+    /// - Parameter length: in bytes, as far as it is known.
+    private func refuse(_ error: HTTPError, withBodyOf length: Int) {
+        if length > limits.bodyBytes, limits.keepAlive != nil { refuseAndEnd(error) } else { refusal = error }
     }
 
     private var tooLarge: HTTPError {
@@ -174,6 +195,17 @@ final class RequestReader: ChannelInboundHandler {
         // Without keep-alive, the kernel limits the time.
         if limits.keepAlive != nil { deadline = .now() + limits.timeout + limits.time(for: part.readableBytes) }
         return channel.writeAndFlush(HTTPServerResponsePart.body(.byteBuffer(part)))
+    }
+
+    func sendPart(of response: HTTPResponse, endsInHead: Bool) {
+        let length = response.body.readableBytes
+        if endsInHead {
+            intake?.send(ByteBuffer(string: "HTTP/1.1 \(response.status.code) \(response.status.reasonPhrase)\r\nCont"))
+        } else {
+            begin(response, ("Content-Length", "\(length)"))
+            let half = ByteBuffer(bytes: response.bytes.prefix(length / 2))
+            channel.writeAndFlush(HTTPServerResponsePart.body(.byteBuffer(half)), promise: nil)
+        }
     }
 
     func abandon() {

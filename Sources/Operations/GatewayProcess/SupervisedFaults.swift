@@ -63,7 +63,7 @@ final class SupervisedFaults: FaultSource {
         guard payment?.status != "rejected",
             let hit = faults.first(where: { files.hit(payment?.ledgerId ?? "", by: $0.number, atMost: $0.fault.count) })
         else { return nil }
-        guard case .delayResponse(let milliseconds) = hit.fault.effect else { return .lost }
+        guard case .delayResponse(let milliseconds) = hit.fault.effect else { return .lost(.closed) }
         return .late(milliseconds: milliseconds) { [files] in files.noteRelease(of: hit.number) }
     }
 

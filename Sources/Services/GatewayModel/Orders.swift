@@ -38,6 +38,16 @@ package struct PaymentOrder: Sendable {
         authorisedBy ?? (id.transaction.debtor == id.transaction.instructing ? .nobody : .debtor)
     }
 
+    /// The participant that is asked if the order has this id. It is `none` for a merchant's acquirer, which only the
+    /// directory knows, and `nil` if nobody is asked.
+    package func askedBank(of id: PaymentID) -> ParticipantID? {
+        switch authoriser(of: id) {
+        case .debtor: id.transaction.debtor
+        case .creditor: creditor?.participant ?? ParticipantID.none
+        default: nil
+        }
+    }
+
     /// A payment to an account.
     package func submission(_ id: PaymentID, key: AccountKey) throws -> Submission {
         guard let payee = creditor?.participant else {
@@ -67,6 +77,23 @@ package struct PaymentOrder: Sendable {
         message.resumes = resumes
         message.bill = bill
         return try Submission(record, message, key: key)
+    }
+}
+
+/// How many authorisation requests each bank gets from one HTTP request, in any format.
+package struct RequestCounts {
+    private var counts: [ParticipantID: Int] = [:]
+
+    package init() {}
+
+    package mutating func add(_ bank: ParticipantID?) { if let bank { counts[bank, default: 0] += 1 } }
+
+    /// The timeout of each of the bank's requests: its usual second, and 30 ms for each other request. `zero` leaves
+    /// it at the bank's own response timeout. A retry in another request is the same payment, because the timeout is
+    /// no part of the message or of the record's body.
+    package func timeout(of bank: ParticipantID?) -> Duration {
+        guard let bank, let count = counts[bank], count > 1 else { return .zero }
+        return .seconds(1) + .milliseconds(30 * (count - 1))
     }
 }
 

@@ -3,8 +3,9 @@
 /// A chaos run sets the traps of each kind of request in this order. The raw value is the name in JSON.
 package enum Trap: String, CaseIterable, Codable, Sendable {
     // For a payer.
-    case crashInPayment, lostResponse, tooManyRequests, newDay, unknownThenAccepted, rejection, lostRejection
-    case unknownThenRejected, lostRequest, lateRequest, earlyLookUp, unavailable, lateCancellation, lateResponse
+    case crashInPayment, crashInRequest, lostResponse, tooManyRequests, newDay, unknownThenAccepted, rejection
+    case lostRejection, unknownThenRejected, lostRequest, lateRequest, earlyLookUp, lateResponse, unavailable
+    case lateCancellation
     // For a bank.
     case backlog, crashInPage, repeatInPage, repeatInNextPage, failedEventPolls, crashAfterPage, lateRepeat, emptyPage
     case failedAuthorisationPolls, failedAnswers, vanishedRequest, failedApproval, sameReference
@@ -12,9 +13,8 @@ package enum Trap: String, CaseIterable, Codable, Sendable {
     /// The kind of request that meets it.
     package var request: ProgramRequest.Kind {
         switch self {
-        case .crashInPayment, .lostResponse, .tooManyRequests, .newDay, .rejection, .lostRejection,
-            .unknownThenRejected,
-            .unknownThenAccepted, .lostRequest, .lateRequest, .unavailable, .lateResponse:
+        case .crashInPayment, .crashInRequest, .lostResponse, .tooManyRequests, .newDay, .rejection, .lostRejection,
+            .unknownThenRejected, .unknownThenAccepted, .lostRequest, .lateRequest, .unavailable, .lateResponse:
             .payment
         case .earlyLookUp: .lookUp
         case .lateCancellation: .cancellation
@@ -30,13 +30,14 @@ package enum Trap: String, CaseIterable, Codable, Sendable {
     package var hits: Int {
         switch self {
         case .lateRequest: 2
-        case .failedEventPolls, .failedAuthorisationPolls, .failedAnswers: 3
+        case .lostResponse, .failedAnswers: 5
+        case .failedEventPolls, .failedAuthorisationPolls: 9
         default: 1
         }
     }
 
     package var isForPayer: Bool { [.payment, .lookUp, .cancellation].contains(request) }
-    package var isCrash: Bool { [.crashInPayment, .crashInPage, .crashAfterPage].contains(self) }
+    package var isCrash: Bool { [.crashInPayment, .crashInRequest, .crashInPage, .crashAfterPage].contains(self) }
 
     /// Whether it follows from other traps, and so takes no new order, page or answer.
     package var isFollowUp: Bool { [.tooManyRequests, .earlyLookUp, .lateCancellation, .sameReference].contains(self) }
@@ -45,6 +46,7 @@ package enum Trap: String, CaseIterable, Codable, Sendable {
     package var text: String {
         switch self {
         case .crashInPayment: "paid, then the program is killed"
+        case .crashInRequest: "sent, then the program is killed"
         case .lostResponse: "paid, but the response is lost"
         case .tooManyRequests: "paid, but the retry gets 429"
         case .newDay: "paid, then the day changes"

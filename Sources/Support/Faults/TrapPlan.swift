@@ -4,11 +4,14 @@ import SuanpanClearingModel
 package struct TrapPlan: Codable, Hashable, Sendable {
     /// The program's own bank. The program may pay as its counterparty too.
     package let participant: ParticipantID
+    /// The run's own banks. Only the answers to their payments meet traps.
+    package let senders: [ParticipantID]
     /// Without traps, the gateway only notes the program's requests.
     package var traps: [Trap]
 
-    package init(participant: ParticipantID, traps: [Trap]) {
+    package init(participant: ParticipantID, senders: [ParticipantID], traps: [Trap]) {
         self.participant = participant
+        self.senders = senders
         self.traps = traps
     }
 }

@@ -134,6 +134,38 @@ struct ProgramVerdictTests {
         expect(.neverCredited, "has the outcome voided")
     }
 
+    @Test mutating func aMissingCreditNamesItsTwinAndABookedDebitIsCalledOne() {
+        program.payments.append(.init(id: "4-4-20261123-1", instructing: 4, creditor: 1, outcome: .accepted, time: 2))
+        expect(.neverBooked, "The booked 3-3-20261123-1 has its reference")
+        program.payments[program.payments.count - 1] =
+            .init(id: "1-4-20261123-1", instructing: 4, creditor: 4, outcome: .accepted, time: 2)
+        #expect(found == [:])
+        program.journal.append(#"{"booking": "1-4-20261123-1"}"#)
+        expect(.neverCredited, "is a debit")
+    }
+
+    @Test(arguments: [
+        #""amount": "1999""#, #""amount": 1999"#, #""amountDecimal": "19.99""#, #""amountDecimal": 19.99"#,
+    ])
+    mutating func amountsAreComparedIfTheJournalHasThem(field: String) {
+        var text: String {
+            Evaluation(run).text(in: "run").split(whereSeparator: \.isWhitespace).joined(separator: " ")
+        }
+        for position in 0...1 { program.payments[position].amount = 19_99 }
+        #expect(text.contains("amounts were not compared: add"))
+        program.journal[0] = program.journal[0].replacing("}", with: ", \(field)}")
+        #expect(Evaluation(run).verdict == .valid && text.contains("amounts were not compared for 1 of 2 payments"))
+        program.journal[2] = program.journal[2].replacing("}", with: ", \(field)}")
+        #expect(Evaluation(run).verdict == .valid && !text.contains("not compared"))
+        program.journal.append(#"{"order": "B", "id": "1-1-20261123-1", "amount": 5, "outcome": "rejected"}"#)
+        #expect(found == [:], "the id of this order has paid another one")
+        for (position, line) in [(0, "1 has CNY 19.99 for order 'A'"), (1, "3 has CNY 19.99")] {
+            program.payments[position].amount = 19_98
+            expect(.wrongAmount, "line \(line), but \(program.payments[position].id) has paid CNY 19.98")
+            program.payments[position].amount = 19_99
+        }
+    }
+
     @Test mutating func aBankThatEndsByItselfOwesOnlyWhatItPassedOver() {
         program.dueUntil = nil
         credit(2)
@@ -205,6 +237,9 @@ struct ProgramVerdictTests {
         "paid", "[]", #"{"order": "B"}"#, #"{"order": "B", "id": "7"}"#, #"{"id": "1-1-20261123-2"}"#,
         #"{"id": "1-1-20261123-1", "outcome": "ok"}"#, #"{"id": "1-1-20261123-1", "status": "paid"}"#,
         #"{"order": "B", "id": "9-9-20261123-1"}"#, #"{"booking": true}"#,
+        #"{"id": "1-1-20261123-1", "amount": "19.99"}"#, #"{"id": "1-1-20261123-1", "amount": 19.99}"#,
+        #"{"id": "1-1-20261123-1", "amountDecimal": "19.999"}"#, #"{"id": "1-1-20261123-1", "amount": -1}"#,
+        #"{"booking": "3-3-20261123-1", "outcome": "accepted"}"#,
     ])
     mutating func aWrongLineIsNamed(line: String) {
         program.journal[1] = line

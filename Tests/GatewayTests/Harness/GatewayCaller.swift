@@ -65,7 +65,7 @@ struct GatewayCaller {
         let task = Task.detached {
             let caller = Authority(roles: [certificate])
             let (response, fault) = await gateway.respondWithFaults(to: request, from: caller) { !hasHungUp }
-            if case .lost = fault { return Reply(status: 0, body: "lost") }
+            if case .lost(let loss) = fault { return Reply(status: 0, body: loss == .closed ? "lost" : "\(loss)") }
             if case .late(_, let released) = fault {
                 released()
                 return Reply(status: 0, body: "late")

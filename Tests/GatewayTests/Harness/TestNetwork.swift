@@ -29,7 +29,13 @@ final class TestNetwork: Sendable {
     /// The banks that the gateways serve. They stand in for 3001 and 3002.
     static let banks: [UInt32] = [18, 20, 21, 3001, 3002, 4100]
     /// The gateways serve institution 3, which may debit every bank, but not institution 4.
-    static let members = (banks + [3]).map { ParticipantID($0) }
+    static let members = (banks + [3]).map { ParticipantID($0) } + [indirect.id]
+    /// Bank 20 sponsors it. It has no BIC at first.
+    static let indirect = {
+        var participant = sponsored(2, by: 20)
+        participant.responseTimeout = Limits.longestTimeout
+        return participant
+    }()
     static let netDebitCap: UInt64 = 100_000_000
     private static let standIns = [ParticipantID(3001), ParticipantID(3002)]
     private static let validity = CertificateValidity(
@@ -107,7 +113,7 @@ final class TestNetwork: Sendable {
             return [.participant(participant), .profile(.init(participant: participant.id, name: "Test", bic: bic))]
         }
         let debits = Permission(instructing: ParticipantID(3), debtors: .every(.bank), maximumAmount: netDebitCap)
-        return participants + standIns.map { .standIn($0, true) } + [.permission(debits)]
+        return participants + standIns.map { .standIn($0, true) } + [.permission(debits), .participant(indirect)]
     }
 
     private static func credentials(

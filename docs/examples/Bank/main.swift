@@ -30,7 +30,8 @@ for try await batch in client.events(of: bank, filter: [.authorisations, .credit
         for request in batch.authorisationRequests(to: bank) {
             responses.addTask {
                 if request.amount <= 1_000_00 {
-                    // A real bank holds the payer's funds first, and releases them unless the outcome is `accepted`.
+                    // A real bank holds the payer's funds first, and releases them if the outcome is final and not
+                    // `accepted`. It declines a request that it has held for long, because no event tells of a void.
                     _ = try await retrying { try await client.approve(request) }
                 } else {
                     _ = try await retrying { try await client.decline(request, reason: .accountLimitExceeded) }
@@ -43,6 +44,8 @@ for try await batch in client.events(of: bank, filter: [.authorisations, .credit
         print("reverse what shard \(batch.shard) has booked after ledger time \(time); cursor \(batch.cursor)")
     }
     for event in batch.events where event.decision.outcome == .accepted && event.payment.creditor == bank {
-        fputs(#"{"booking": "\#(event.payment.id)", "note": "cursor \#(batch.cursor)"}\#n"#, journal)
+        let credit = event.payment
+        let note = "cursor \(batch.cursor)"
+        fputs(#"{"booking": "\#(credit.id)", "amount": \#(credit.amount), "note": "\#(note)"}\#n"#, journal)
     }
 }

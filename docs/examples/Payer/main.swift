@@ -36,7 +36,7 @@ for order in 1...(CommandLine.arguments.dropFirst().first.flatMap { Int($0) } ??
     if stop.isCancelled { break }
     // The id is the idempotency key. A real payer stores it with the order, to retry after a crash.
     let id = try await retrying { try await client.newID(debtor: bank, instructing: bank) }
-    fputs(#"{"order": \#(order), "id": "\#(id)"}\#n"#, journal)
+    fputs(#"{"order": \#(order), "id": "\#(id)", "amountDecimal": "52.00"}\#n"#, journal)
     let payment = Instruction(id: id, kind: .gatewayPayment, amount: 52_00, currency: yuan, creditor: creditor)
     let decision = try await retrying { try await client.pay(payment) }
     fputs(#"{"id": "\#(id)", "outcome": "\#(Outcome.name(of: decision.outcomeCode))"}\#n"#, journal)

@@ -31,6 +31,7 @@ package struct ProgramCheck {
         guard hasJournal, journal.errors.isEmpty else { return }
         if !sent.isEmpty || !journal.attempts.isEmpty { checkOrders() }
         if !banks.isEmpty || !journal.bookings.isEmpty { checkBookings() }
+        if !journal.amounts.isEmpty { cases[.wrongAmount] = wrongAmounts }
         if isAuthoriser { cases[.noResponse] = unanswered }
     }
 
@@ -67,6 +68,15 @@ package struct ProgramCheck {
         return counts.joined(separator: ", ")
     }
 
+    /// Which amounts the verdict leaves out; `nil` = the journal has one for each payment in it that was made.
+    var uncomparedAmounts: String? {
+        let paid = Set(journal.attempts.map(\.ledgerID) + journal.bookings.keys).filter { ledger[$0]?.isPaid == true }
+        let count = paid.subtracting(journal.amounts.map(\.ledgerID)).count
+        guard count > 0, journal.errors.isEmpty else { return nil }
+        let which = count == paid.count ? "" : " for \(count.grouped) of \(paid.count.counted("payment"))"
+        return "amounts were not compared\(which): add 'amount' or 'amountDecimal' to the journal's lines"
+    }
+
     private var hits: [TrapRecord.Hit] { program.traps?.hits ?? [] }
     private var sent: [Payment] { program.payments.filter { program.participants.contains($0.instructing) } }
 
@@ -82,6 +92,22 @@ package struct ProgramCheck {
         let hit = hits.last { $0.time > program.ended - 3 }
         let when = moment(program.ended, faults(at: program.ended), hit)
         return "the program exited with code \(program.exitCode) \(when)"
+    }
+
+    /// One case for each payment that was made with another amount than a line has.
+    private var wrongAmounts: [String] {
+        var named: Set<String> = []
+        return journal.amounts.compactMap { stated in
+            // An order may have been refused because its id has paid another one.
+            if let attempt = stated.attempt, journal.attempts[attempt].lines[.failed] != nil { return nil }
+            guard let payment = ledger[stated.ledgerID], payment.isPaid, !payment.wasLost,
+                stated.units != payment.amount, named.insert(payment.id).inserted
+            else { return nil }
+            let paid = Money(payment.amount, currency: Population.currency)
+            let order = stated.attempt.map { " for order '\(journal.attempts[$0].order)'" } ?? ""
+            return "line \(stated.line) has \(Money(stated.units, currency: Population.currency))\(order), but "
+                + "\(payment.id) has paid \(paid)"
+        }
     }
 
     // MARK: - A payer
@@ -136,7 +162,10 @@ package struct ProgramCheck {
                 continue
             }
             if !program.participants.contains(payment.creditor) {
-                note(.neverCredited, "line \(lines[0]) books \(id), which credits participant \(payment.creditor)")
+                let kind = TransactionID(id)?.debtor == program.participants[0] ? "is a debit, and " : ""
+                note(
+                    .neverCredited, "line \(lines[0]) books \(id), which \(kind)credits participant \(payment.creditor)"
+                )
             } else if lines.count > 1 {
                 let when = moment(of: payment, asEvent: true)
                 note(.bookedTwice, "lines \(lines[0]) and \(lines[1]) both book \(id), credited once \(when)")
@@ -146,9 +175,14 @@ package struct ProgramCheck {
         // A program that has ended by itself owes only the credits that it has clearly passed over.
         let newest = journal.bookings.keys.compactMap { ledger[$0]?.time }.max() ?? 0
         let due = program.dueUntil ?? newest - ProgramRecord.responseTime
+        let bySequence = Dictionary(grouping: journal.bookings.keys.sorted()) { TransactionID($0)?.sequence }
         for payment in program.payments where payment.isPaid && !payment.wasLost && payment.time < due {
             guard banks.contains(payment.creditor), journal.bookings[payment.id] == nil else { continue }
-            note(.neverBooked, "no line books \(payment.id), credited \(moment(of: payment, asEvent: true))")
+            let name =
+                "\(payment.isRefund ? "the refund " : "")\(payment.id)"
+                + (payment.hasMessage ? "" : ", which has no names or accounts")
+            let twin = bySequence[TransactionID(payment.id)?.sequence].map { ". The booked \($0[0]) has its reference" }
+            note(.neverBooked, "no line books \(name), credited \(moment(of: payment, asEvent: true))\(twin ?? "")")
         }
     }
 

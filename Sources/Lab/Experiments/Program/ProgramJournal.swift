@@ -17,14 +17,28 @@ struct ProgramJournal {
         var firstLine: Int { lines.values.min() ?? 0 }
     }
 
+    /// What a line says that a payment is about.
+    struct Amount {
+        let ledgerID: String
+        /// In minor units.
+        let units: UInt128
+        let line: Int
+        /// The position in `attempts`; `nil` for a booking.
+        let attempt: Int?
+    }
+
     private struct WrongLine: Error, CustomStringConvertible { let description: String }
 
-    private static let keys = ["order", "id", "outcome", "booking", "note"]
+    private static let keys = ["order", "id", "outcome", "booking", "amount", "amountDecimal", "note"]
+    private static let wrongUnits = WrongLine(
+        description: #"needs whole minor units for 'amount': write 19.99 as "1999", or as 'amountDecimal'"#)
 
     /// In the order of their first lines.
     private(set) var attempts: [Attempt] = []
     /// The numbers of the lines that book a credit, by the ledger's id.
     private(set) var bookings: [String: [Int]] = [:]
+    /// In the order of their lines.
+    private(set) var amounts: [Amount] = []
     /// What is wrong with each line that cannot be read.
     private(set) var errors: [String] = []
     private var positions: [TransactionID: [Int]] = [:]
@@ -51,10 +65,13 @@ struct ProgramJournal {
             guard keys.contains(key) else { throw WrongLine(description: "has an unknown key '\(key)'") }
             switch value {
             case .text(let text): fields[key] = text.isEmpty ? nil : text
+            // This is the shortest text that gives the same `Double`.
+            case .number(let number) where key == "amountDecimal": fields[key] = "\(number)"
             // Two larger numbers may be the same `Double`.
             case .number(let number) where number == number.rounded() && abs(number) < 0x1p53:
                 fields[key] = "\(Int(number))"
             case .null: break
+            case .number where key == "amount": throw wrongUnits
             default: throw WrongLine(description: "needs a string for '\(key)'")
             }
         }
@@ -66,8 +83,15 @@ struct ProgramJournal {
             throw WrongLine(description: "has neither 'id' nor 'booking'")
         }
         guard let id = PaymentID(text) else { throw WrongLine(description: "needs an id like \(PaymentID.form)") }
+        let stated = try Self.amounts(in: fields)
+        var attempt: Int?
+        defer {
+            amounts += stated.map { Amount(ledgerID: "\(id.transaction)", units: $0, line: line, attempt: attempt) }
+        }
         guard fields["booking"] == nil else {
-            guard fields.count == 1 else { throw WrongLine(description: "has other keys beside 'booking'") }
+            if let key = ["order", "id", "outcome"].first(where: fields.keys.contains) {
+                throw WrongLine(description: "has '\(key)' beside 'booking'")
+            }
             return bookings["\(id.transaction)", default: []].append(line)
         }
         guard senders.contains(id.transaction.instructing) else {
@@ -76,11 +100,23 @@ struct ProgramJournal {
         let belief = try Self.belief(fields["outcome"])
         let order = fields["order"]
         if let known = positions[id.transaction]?.last(where: { order == nil || attempts[$0].order == order }) {
+            attempt = known
             return attempts[known].lines.merge([belief: line], uniquingKeysWith: min)
         }
         guard let order else { throw WrongLine(description: "has a new id, but no 'order'") }
+        attempt = attempts.count
         positions[id.transaction, default: []].append(attempts.count)
         attempts.append(Attempt(order: order, id: id, lines: [belief: line]))
+    }
+
+    /// The run's banks have a currency with two decimal places.
+    private static func amounts(in fields: [String: String]) throws -> [UInt128] {
+        let wrongDecimal = WrongLine(description: #"needs an amount like "19.99" for 'amountDecimal'"#)
+        return try [("amount", 0, wrongUnits), ("amountDecimal", 2, wrongDecimal)].compactMap { key, places, error in
+            guard let text = fields[key] else { return nil }
+            guard let units = DecimalAmount.units(text, places: places) else { throw error }
+            return units
+        }
     }
 
     /// Takes the `status` and the `outcome` of the gateway's responses too.

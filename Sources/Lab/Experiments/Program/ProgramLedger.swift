@@ -1,6 +1,7 @@
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanClientCore
+import SuanpanDigests
 import SuanpanWire
 
 /// The payments of a user's program, from a subscription to the cluster. So it does not matter whether the program
@@ -38,6 +39,9 @@ struct ProgramLedger {
             var payment = ProgramRecord.Payment(
                 id: "\(record.id)", instructing: record.id.instructing, creditor: record.creditor, outcome: outcome,
                 time: clock.seconds(at: event.decision.ledgerTime))
+            payment.amount = record.amount
+            payment.isRefund = record.kind == .refund
+            payment.hasMessage = record.messageDigest != nil
             payment.movesMoney = record.kind?.isPayment == true && record.amount > 0
             payment.wasLost = earlier?.wasLost ?? false
             if record.authoriser == participants[0] {

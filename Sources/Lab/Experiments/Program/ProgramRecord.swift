@@ -9,6 +9,10 @@ package struct ProgramRecord: Codable, Sendable {
         /// The ledger's id.
         package var id: String
         package var instructing, creditor: ParticipantID
+        /// In minor units.
+        package var amount: UInt64 = 0
+        package var isRefund = false
+        package var hasMessage = true
         /// The name of the `Outcome`.
         package var outcome: String
         /// When it got this outcome.

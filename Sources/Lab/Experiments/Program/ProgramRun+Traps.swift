@@ -8,21 +8,23 @@ import SuanpanWorkspace
 /// The run's part of the traps. The gateway chooses the requests that they hit.
 extension ProgramRun {
     /// So many credits wait for a bank when it starts. They fill more than one page of events.
-    static let backlog: UInt64 = 1_010
+    static let backlog = 1_010
     /// How many seconds a late request is on its way at most.
     private static let lateTime = 20.0
     /// After so many seconds without a hit, the faults wait no longer. A payer must outlast a late response.
     private var idleTime: Double { traps.hasSeen(.payment) ? 40 : 20 }
 
     func tellGateway(_ traps: [Trap]) throws {
-        let plan = TrapPlan(participant: record.participants[0], traps: traps)
+        let plan = TrapPlan(participant: record.participants[0], senders: setup?.traffic.senders ?? [], traps: traps)
         for id in record.participants { try workspace.gatewayFaults.traps(of: id).write(plan: plan) }
     }
 
-    /// The amounts are equal and the sequences fall, so that a bank can tell a repeat by neither.
+    /// The references fall, so that a bank cannot tell a repeat by their order.
     func payBacklog() async throws {
         guard let setup else { return }
-        _ = try await setup.client.submit((1...Self.backlog).reversed().map { credit($0, of: 100, setup) })
+        let day = setup.firstDay
+        let credits = try (1...Self.backlog).reversed().map { try setup.traffic.credit($0, on: day) }
+        for part in try [credits] + setup.traffic.rarities(0, on: day) { try await setup.send(part) }
     }
 
     /// Reads the gateway's notes and does its tasks, until the program has ended.
@@ -82,13 +84,12 @@ extension ProgramRun {
         return missed.isEmpty || clock.now > min(record.began + trapTime, lastHit + idleTime)
     }
 
-    /// Pays a credit that differs from the first one only in its day.
+    /// Pays a credit that differs from one of the backlog only in its day.
     private func repeatReference() async throws {
         guard let setup, !hasEnded, let day = try await openNextDay(setup.client) else { return }
-        var twin = credit(1, of: 100, setup)
-        twin.id = TransactionID(debtor: setup.sender, instructing: setup.sender, day: day, sequence: 1)
-        if try await setup.client.pay(twin).outcome == .accepted {
-            add(.init(.sameReference, payment: "\(twin.id)", time: clock.now))
+        let twin = try setup.traffic.credit(1, on: day)
+        if case .decided(let decision) = try await setup.send([twin])[0], decision.outcome == .accepted {
+            add(.init(.sameReference, payment: "\(twin.record.id)", time: clock.now))
         }
     }
 
@@ -121,7 +122,7 @@ extension ProgramRun {
             return try await trap.isCrash ? restartProgram(for: trap) : openNextDay(client) != nil
         }
         switch trap {
-        case .lateRequest:
+        case .lateRequest, .crashInRequest:
             latePayments.append((payment, clock.now + Self.lateTime))
             return true
         case .rejection, .lostRejection, .unknownThenRejected:

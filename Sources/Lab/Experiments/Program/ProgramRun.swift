@@ -7,6 +7,7 @@ import SuanpanClientCore
 import SuanpanCommandSupport
 import SuanpanFaults
 import SuanpanFiles
+import SuanpanGatewayStore
 import SuanpanSupervisor
 import SuanpanWire
 import SuanpanWorkspace
@@ -14,7 +15,7 @@ import SuanpanWorkspace
 /// Takes a user's program through a run, and records what it does. It judges nothing: `ProgramCheck` does.
 ///
 /// ```
-/// the run's sender ──credits, authorisation requests──▶ the program's bank ──pays──▶ its counterparty, with stand-in
+/// the run's senders ──an ordinary day's traffic──▶ the program's bank ──pays──▶ its counterparty, with stand-in
 ///
 /// start ──▶ first sign of life ──▶ traps ──▶ faults ──▶ calm, until a bank has caught up ──▶ SIGTERM ──▶ grace time
 /// ```
@@ -38,11 +39,25 @@ actor ProgramRun {
     /// What `prepare` has made.
     struct Setup {
         var environment: ProgramEnvironment
-        let sender: ParticipantID
+        let traffic: OrdinaryDay
+        let messages: MessageStore
         /// Later than today if today was closed early.
         let firstDay: BusinessDay
-        /// Its certificate names the sender and the program's participants.
+        /// Its certificate names the senders and the program's participants.
         let client: SuanpanClient
+
+        var today: BusinessDay { max(firstDay, client.topology.calendar.day(at: Clocks.wall())) }
+
+        /// Stores the messages, and submits the records. They pass no gateway, so they use up no count of a fault, and
+        /// go on while the gateway is down.
+        @discardableResult
+        func send(_ items: [OrdinaryDay.Item]) async throws -> [RecordResult] {
+            let rows = items.compactMap(\.submission).map {
+                (MessageKey(id: $0.record.id, digest: $0.digest), $0.bytes)
+            }
+            try await messages.put(rows)
+            return try await client.submit(items.map(\.record)).map(\.result)
+        }
     }
 
     let settings: Settings
@@ -67,7 +82,7 @@ actor ProgramRun {
     /// The crash that is under way, and those that have happened.
     var crash: Trap?
     private(set) var crashes: Set<Trap> = []
-    /// The payments of the trap `lateRequest` that are still on their way, and when they arrive at the latest.
+    /// The payments of traps that are still on their way, and when they arrive at the latest.
     var latePayments: [(record: Instruction, due: Double)] = []
 
     init(_ settings: Settings, traps: Scenario.Traps?, on testbed: Testbed) throws {
@@ -95,12 +110,12 @@ actor ProgramRun {
         _ = try await workspace.admin.shards(behind: workspace.admin.change(changes))
     }
 
-    /// Admits three new banks. So no id or event of an earlier run on the same cluster gets in the program's way.
+    /// Admits five new banks. So no id or event of an earlier run on the same cluster gets in the program's way.
     func prepare() async throws {
         let reader = try workspace.admin.asOperator()
         defer { reader.close() }
         let taken = try await GatewayParticipants(workspace).now.union(reader.allParticipants().map(\.id))
-        let ids = Array((UInt32(5_001)...).lazy.map { ParticipantID($0) }.filter { !taken.contains($0) }.prefix(3))
+        let ids = Array((UInt32(5_001)...).lazy.map { ParticipantID($0) }.filter { !taken.contains($0) }.prefix(5))
         record.participants = [ids[0], ids[1]]
         // The gateway comes first: the simulated banks would respond for any other new participant.
         try await workspace.admin.addToGateway(ids, standsIn: false)
@@ -108,7 +123,8 @@ actor ProgramRun {
         try await reader.carryOut(&edit) { position, _ in
             throw Failure(.experiment, "somebody else has just added participant \(ids[position]): start the run again")
         }
-        try await change([.standIn(ids[1], true)])
+        let traffic = OrdinaryDay(bank: ids[0], senders: Array(ids[2...]), key: try workspace.accountKey())
+        try await change([.standIn(ids[1], true)] + traffic.permissions.map { .permission($0) })
         try await workspace.admin.addToGateway([ids[1]], standsIn: true)
 
         var environment = try await ProgramEnvironment(workspace, participants: (ids[0], ids[1]))
@@ -116,7 +132,8 @@ actor ProgramRun {
         try FileStore.replace(settings.journal, with: "")
         let client = try SuanpanClient(topology: workspace.topology(), identities: [Access.bureau(for: ids, workspace)])
         let day = try await reader.payableDay(of: reader.topology.slots.home(of: ids[2]))
-        setup = Setup(environment: environment, sender: ids[2], firstDay: day, client: client)
+        let messages = try MessageStore(location: workspace.gatewayFile().store ?? workspace.messageDirectory)
+        setup = Setup(environment: environment, traffic: traffic, messages: messages, firstDay: day, client: client)
         ledger = try await ProgramLedger(of: record.participants, from: endOfLogs() ?? .start(of: client.topology))
         try tellGateway(traps.planned)
         if traps.planned.contains(.backlog) { try await payBacklog() }
@@ -267,25 +284,21 @@ actor ProgramRun {
         return shards.count == client.topology.shardCount ? cursor : nil
     }
 
-    /// - Parameter amount: in minor units.
-    func credit(_ sequence: UInt64, of amount: UInt64, _ setup: Setup) -> Instruction {
-        let day = max(setup.firstDay, setup.client.topology.calendar.day(at: Clocks.wall()))
-        return Instruction(
-            id: TransactionID(debtor: setup.sender, instructing: setup.sender, day: day, sequence: sequence),
-            kind: .payout, amount: amount, currency: Population.currency, creditor: record.participants[0])
-    }
-
-    /// Pays the program ten times a second, half of them with its authorisation. They pass no gateway, so they use up
-    /// no count of a fault, and go on while the gateway is down.
+    /// Sends the program ten payments a second, half of them for its authorisation, and the rarer events every ten
+    /// seconds.
     private func payProgram(_ setup: Setup) async throws {
+        let traffic = setup.traffic
         try await withThrowingDiscardingTaskGroup { group in
-            var sequence = Self.backlog
-            while isSending, !hasEnded {
-                sequence += 1
-                var payment = credit(sequence, of: 100 + sequence - Self.backlog, setup)
-                if isAsking, sequence.isMultiple(of: 2) { payment.requestAuthorisation(by: .creditor) }
-                // The subscription tells what has become of it.
-                group.addTask { [payment] in _ = try? await setup.client.pay(payment) }
+            for number in (Self.backlog + 1)... {
+                guard isSending, !hasEnded else { break }
+                let day = setup.today
+                // Each sender has credits with and without a request.
+                let asks = isAsking && (number + number / 4).isMultiple(of: 2)
+                var parts = [[try traffic.credit(number, on: day, asks: asks)]]
+                if isAsking, number % 50 == 25 { parts[0].append(try traffic.debit(number, on: day, asks: true)) }
+                if isAsking, number.isMultiple(of: 100) { parts += try traffic.rarities(number, on: day) }
+                // The subscription tells what has become of them.
+                group.addTask { [parts] in for part in parts { _ = try? await setup.send(part) } }
                 try await Task.sleep(for: .milliseconds(100))
             }
         }

@@ -31,8 +31,7 @@ final class Authorisations: GatewayPart {
         await open.awaitRequest(to: party, for: wait)
         return try await pages.run(for: call.holder) {
             var events: [[UInt8]] = []
-            let requests = Array(open.requests(to: party).prefix(BulkRequest.maximumItems))
-            for lines in requests.parts(of: Events.eventsOfStep) where !Events.isFull(events) {
+            for lines in open.nextPage(for: party).parts(of: Events.eventsOfStep) where !Events.isFull(events) {
                 open.markAsShown(Array(lines), to: party)
                 for view in try await lookups.described(Array(lines), for: party) {
                     guard var event = Event(view, for: party) else {
@@ -123,10 +122,20 @@ final class Authorisations: GatewayPart {
                 return await send(zip(requests, items).map { ($0, $1.response) }, for: call, wait: wait)
             }
             return await items.concurrentResults(startingBefore: .now + reader.timeout) { [self] item in
-                try await send(item.response, to: lookups.payment(item.id, for: call), for: call, wait: wait)
+                try await send(item.response, to: request(item.id, for: call), for: call, wait: wait)
             }.map { $0.mapError(Problem.init) }
         }
         return results
+    }
+
+    /// A sender's cancellation names no creditor, so the creditor that was asked does not find the payment any more.
+    /// The look-up is linearizable, so such a bank may rely on that.
+    private func request(_ id: PaymentID, for call: Call) async throws -> PaymentView {
+        do {
+            return try await lookups.payment(id, for: call)
+        } catch let problem as Problem where problem.code == .notFound {
+            throw Problem.noSuchRequest
+        }
     }
 
     /// Sends a response, if the caller is the authoriser. Returns the outcome, which may be another.
@@ -193,4 +202,11 @@ final class Authorisations: GatewayPart {
         await lookups.describe(&results, for: authoriser)
         return results
     }
+}
+
+extension Problem {
+    static let noSuchRequest = Problem(
+        .notFound,
+        "no payment of yours has this id. If you have got its request, the sender has cancelled it, and nothing is "
+            + "paid: release what you hold for it")
 }

@@ -11,10 +11,28 @@ final class OpenRequests: Sendable {
         let knownSince: ContinuousClock.Instant
         /// When a poll has last got it; `nil` = none has.
         var shownAt: ContinuousClock.Instant?
+
+        /// In milliseconds of ledger time. The gateway does not know the bank's own response timeout, and takes the
+        /// usual one.
+        var deadline: UInt64 {
+            let tenths = max(line.payment.timeoutOrReason, Participant.defaultResponseTimeout)
+            return line.decision.ledgerTime.milliseconds + 100 * UInt64(tenths)
+        }
     }
 
-    /// By the authoriser.
-    private let all = Mutex<[ParticipantID: [TransactionID: Request]]>([:])
+    private struct Authoriser {
+        var requests: [TransactionID: Request] = [:]
+        var pageSize = PageSize()
+
+        mutating func remove(_ record: Instruction, at now: ContinuousClock.Instant) {
+            guard let shownAt = requests.removeValue(forKey: record.id)?.shownAt, shownAt == pageSize.shownAt,
+                record.act == .accept || record.act == .reject
+            else { return }
+            pageSize.countAnswer(at: now)
+        }
+    }
+
+    private let all = Mutex<[ParticipantID: Authoriser]>([:])
     private let polls = Polls()
 
     /// Adds the requests to these participants among the lines of a feed, and removes those that a line ends.
@@ -23,50 +41,67 @@ final class OpenRequests: Sendable {
         var asked: Set<ParticipantID> = []
         all.withLock { all in
             for line in lines {
-                guard let authoriser = line.payment.authoriser else { continue }
+                guard let party = line.payment.authoriser else { continue }
                 if line.decision.outcome != .reserved {
-                    all[authoriser]?[line.payment.id] = nil
-                } else if participants.contains(authoriser) {
-                    all[authoriser, default: [:]][line.payment.id] = Request(line: line, knownSince: now)
-                    asked.insert(authoriser)
+                    all[party]?.remove(line.payment, at: now)
+                } else if participants.contains(party) {
+                    if all[party]?.requests.isEmpty == true { all[party]?.pageSize.restartIfIdle(at: now) }
+                    all[party, default: Authoriser()].requests[line.payment.id] = Request(line: line, knownSince: now)
+                    asked.insert(party)
                 }
             }
         }
         polls.wake(asked)
     }
 
+    /// - Parameter records: the requests, or the responses that have ended them.
     func remove(_ records: [Instruction]) {
-        all.withLock { all in for record in records { all[record.authoriser ?? .none]?[record.id] = nil } }
+        let now = ContinuousClock.now
+        all.withLock { all in for record in records { all[record.authoriser ?? .none]?.remove(record, at: now) } }
     }
 
     /// Returns when the participant has an open request, the time is over, or the task is cancelled.
     func awaitRequest(to party: ParticipantID, for time: Duration) async {
-        _ = await polls.wait(for: party, atMost: time, until: { $0 }) { all.withLock { $0[party]?.isEmpty == false } }
+        _ = await polls.wait(for: party, atMost: time, until: { $0 }) {
+            all.withLock { $0[party]?.requests.isEmpty == false }
+        }
     }
 
-    /// First those that no poll has got, and then those that were shown longest ago. So requests that wait for their
-    /// customers hide no new one, however many they are.
-    func requests(to party: ParticipantID) -> [PaymentNotification] {
-        let never = ContinuousClock.now - .seconds(86_400)
-        return all.withLock { Array($0[party, default: [:]].values) }
-            .sorted { ($0.shownAt ?? never, $0.knownSince) < ($1.shownAt ?? never, $1.knownSince) }.map(\.line)
-    }
-
-    func markAsShown(_ lines: [PaymentNotification], to party: ParticipantID) {
+    /// First the requests that no poll has got, by their deadlines, and then those that were shown longest ago. So
+    /// neither a bulk nor requests that wait for their customers hide an urgent one, however many they are.
+    func nextPage(for party: ParticipantID) -> [PaymentNotification] {
         let now = ContinuousClock.now
-        all.withLock { all in for line in lines { all[party]?[line.payment.id]?.shownAt = now } }
+        let (requests, size) = all.withLock { all in
+            (all[party].map { Array($0.requests.values) } ?? [], all[party]?.pageSize.beginPage(at: now) ?? 0)
+        }
+        let never = now - .seconds(86_400)
+        let ranks = requests.enumerated().map { ($1.shownAt ?? never, $1.deadline, position: $0) }
+        return ranks.sorted(by: <).prefix(size).map { requests[$0.position].line }
+    }
+
+    /// - Parameter lines: a part of the last page.
+    func markAsShown(_ lines: [PaymentNotification], to party: ParticipantID) {
+        all.withLock { all in
+            guard var authoriser = all.removeValue(forKey: party) else { return }
+            for line in lines {
+                guard let index = authoriser.requests.index(forKey: line.payment.id) else { continue }
+                if authoriser.requests.values[index].shownAt == nil { authoriser.pageSize.countNewRequest() }
+                authoriser.requests.values[index].shownAt = authoriser.pageSize.shownAt
+            }
+            all[party] = authoriser
+        }
     }
 
     func request(_ id: TransactionID, toAnyOf parties: [ParticipantID]) -> PaymentNotification? {
-        all.withLock { all in parties.lazy.compactMap { [all] in all[$0]?[id]?.line }.first }
+        all.withLock { all in parties.lazy.compactMap { [all] in all[$0]?.requests[id]?.line }.first }
     }
 
     func ids(to party: ParticipantID, where isWanted: (Instruction) -> Bool) -> [TransactionID] {
-        all.withLock { $0[party, default: [:]].compactMap { isWanted($1.line.payment) ? $0 : nil } }
+        all.withLock { $0[party]?.requests.compactMap { isWanted($1.line.payment) ? $0 : nil } ?? [] }
     }
 
     /// By the authoriser.
     func requests(knownBefore time: ContinuousClock.Instant) -> [ParticipantID: [Instruction]] {
-        all.withLock { $0.mapValues { $0.values.filter { $0.knownSince < time }.map(\.line.payment) } }
+        all.withLock { $0.mapValues { $0.requests.values.filter { $0.knownSince < time }.map(\.line.payment) } }
     }
 }

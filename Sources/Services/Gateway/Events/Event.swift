@@ -80,6 +80,13 @@ package struct Event: Sendable, JSONWritable {
         return event
     }
 
+    /// The event as it comes once the store has lost its message. A text reference is then gone from its `id`.
+    var withoutMessage: Event {
+        var event = self
+        event.payment = PaymentView(payment.record, payment.decision, message: nil)
+        return event
+    }
+
     package func write(to json: inout JSONWriter) {
         json.object { json in
             json.field("iso20022", encoding: iso20022)

@@ -20,9 +20,23 @@ package protocol FaultSource: Sendable {
     func repeatedEvents(of payments: [TransactionID]) -> [Int]
 }
 
+/// The ways in which a network loses a response. The connection ends in each of them.
+package enum ResponseLoss: Sendable {
+    /// No byte of the response arrives.
+    case closed, reset
+    /// The status line arrives, or the head and half of the body.
+    case cutInHead, cutInBody
+    /// The head and half of the body arrive, and then nothing for a while.
+    case stalledInBody
+
+    /// Longer than the time-out that docs/test-your-integration.md advises.
+    static let stallMilliseconds: UInt32 = 16_000
+
+    var showsPart: Bool { self != .closed && self != .reset }
+}
+
 package enum ResponseFault: Sendable {
-    /// The connection closes instead.
-    case lost
+    case lost(ResponseLoss)
     /// `released` is called once: when the time is over, or the caller has closed its connection.
     case late(milliseconds: UInt32, released: @Sendable () -> Void)
 }
@@ -57,6 +71,14 @@ extension HTTPError {
 }
 
 extension HTTPResponse {
+    /// What a proxy sends that has got no response from the gateway.
+    init(fromProxy code: Int) {
+        let status = HTTPResponseStatus(statusCode: code)
+        self.init(
+            "<html><body><h1>\(code) \(status.reasonPhrase)</h1></body></html>\n", type: "text/html", status: status)
+        reason = "injectedFault"
+    }
+
     init(refusing request: HTTPRequest, with status: Int) {
         self.init(HTTPError.injected(status), route: Gateway.routes.route(of: request.head)?.key)
     }

@@ -14,23 +14,28 @@ final class TrappedRequest: @unchecked Sendable {
         case problem(Int)
         /// The whole request gets this HTTP status, and has no effect.
         case refusal(Int)
-        /// The connection closes, or the response is late.
-        case lost, late
+        /// A proxy's page with this HTTP status comes in place of the response.
+        case proxy(Int)
+        case lost(ResponseLoss)
+        case late
 
         var hitsAllItems: Bool {
             switch self {
             case .unknown, .pending, .problem: false
-            case .refusal, .lost, .late: true
+            case .refusal, .proxy, .lost, .late: true
             }
         }
+
+        /// Whether the program gets the true response, or a part of it.
+        var needsResponse: Bool { if case .lost(let loss) = self { loss.showsPart } else { self == .late } }
 
         /// The result of the item that it hits; `nil` = the usual one.
         func result(unknown: PaymentView) -> PaymentResult? {
             switch self {
             case .pending where unknown.record.needsAuthorisation: .success(unknown.reserved)
-            case .unknown, .pending, .lost: .success(unknown)
+            case .unknown, .pending, .proxy: .success(unknown)
             case .problem(let status), .refusal(let status): .failure(Problem(HTTPError.injected(status)))
-            case .late: nil
+            case .lost, .late: needsResponse ? nil : .success(unknown)
             }
         }
     }

@@ -6,6 +6,15 @@ import SuanpanGatewayStore
 extension Traps {
     /// An older authorisation request might time out before its bank has had the time for a retry.
     private static let freshMilliseconds: UInt64 = 1_500
+    /// `nil` = the poll is served, which ends a bank's backoff.
+    private static let failedPolls: [Effect?] = [
+        .refusal(503), .lost(.closed), .refusal(429), nil, .lost(.cutInBody), .proxy(502), nil, .lost(.reset),
+        .lost(.cutInHead),
+    ]
+    /// Only the last one arrives.
+    private static let failedAnswers: [Effect] = [
+        .problem(503), .lost(.closed), .unknown, .proxy(502), .lost(.cutInBody),
+    ]
 
     func note(_ events: [Event], in request: TrappedRequest) {
         if next(for: .eventPoll) != nil { request.credits += events.filter { $0.type == .credit } }
@@ -25,7 +34,7 @@ extension Traps {
         case .crashInPage, .crashAfterPage:
             // The crash cancels the task of this poll.
             guard await Task(operation: { [owner] in await owner.perform(trap, with: nil) }).value else { return page }
-            request.effects[.none] = .lost
+            request.effects[.none] = .lost(.closed)
             hit(trap, nil, in: request)
             return page
         case .emptyPage:
@@ -36,7 +45,7 @@ extension Traps {
             page.events.append(JSONWriter.bytes(last))
             hit(trap, last.payment.record.id, in: request)
         case .repeatInNextPage, .lateRepeat:
-            let repeated = trap == .lateRepeat ? earlier.first : earlier.last
+            let repeated = trap == .lateRepeat ? earlier.first.withoutMessage : earlier.last
             page.events.insert(JSONWriter.bytes(repeated), at: 0)
             hit(trap, repeated.payment.record.id, in: request)
         default: hit(trap, nil, in: request)
@@ -46,7 +55,7 @@ extension Traps {
     }
 
     func failPoll(_ request: TrappedRequest, as trap: Trap) {
-        request.effects[.none] = [.refusal(503), .lost, .refusal(429)][hits[trap, default: 0]]
+        request.effects[.none] = Self.failedPolls[hits[trap, default: 0]]
         hit(trap, request.credits.first?.payment.record.id, in: request)
     }
 
@@ -60,15 +69,14 @@ extension Traps {
         }
         guard next(for: .answer) != nil, seenAnswers.insert(answer.id).inserted, !isPolling else { return nil }
         await takeTurn { await self.setTrap(for: answer, to: asked, in: request) }
-        if request.effects[answer.id] == .problem(404) { return .failure(.noSuchPayment) }
+        if request.effects[answer.id] == .problem(404) { return .failure(.noSuchRequest) }
         let unknown = PaymentView(answer, nil, message: asked.message, id: asked.id)
         return request.effects[answer.id]?.result(unknown: unknown)
     }
 
     private func setTrap(for answer: Instruction, to asked: PaymentView, in request: TrappedRequest) async {
-        // Only the run's own payments have no message.
-        guard let trap = next(for: .answer), !request.hasSetTrap, request.isConnected(), asked.message == nil,
-            let reserved = asked.decision?.ledgerTime
+        guard let trap = next(for: .answer), !request.hasSetTrap, request.isConnected(),
+            plan.senders.contains(answer.id.instructing), let reserved = asked.decision?.ledgerTime
         else { return }
         if request.gateway.context.clock().milliseconds > reserved.milliseconds + Self.freshMilliseconds {
             // A bank that is always so slow gets its traps all the same.
@@ -77,7 +85,7 @@ extension Traps {
         }
         request.hasSetTrap = trap != .failedApproval || answer.act == .accept
         switch trap {
-        case .failedAnswers: request.effects[answer.id] = [.problem(503), .lost, .unknown][hits[trap, default: 0]]
+        case .failedAnswers: request.effects[answer.id] = Self.failedAnswers[hits[trap, default: 0]]
         case .vanishedRequest:
             // The creditor may not see a payment that its sender has made void.
             guard await owner.perform(trap, with: .queryOrVoid(answer.id)) else { return }

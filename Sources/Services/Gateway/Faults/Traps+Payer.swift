@@ -32,24 +32,34 @@ struct TrappedOrder {
         let repeated: Traps.Effect?
         (fate, effects, repeated) =
             switch trap {
+            case .crashInRequest: (.late, [.lost(.closed)], nil)
+            case .lostResponse: (.paid, Self.losses[earlierHits], nil)
             case .rejection: (.rejected, [], nil)
-            case .lostRejection: (.rejected, [.lost], nil)
+            case .lostRejection: (.rejected, [.lost(.cutInBody), .lost(.cutInHead)], nil)
             case .unknownThenRejected: (.rejected, [.pending, .pending], nil)
             case .unknownThenAccepted: (.paid, [.unknown, .pending], .pending)
-            case .lostRequest: (.lost, [.lost, .problem(503), .problem(429)], nil)
-            case .lateRequest: earlierHits == 0 ? (.late, [.lost], .lost) : (.late, [.unknown], nil)
+            case .lostRequest: (.lost, [.lost(.closed), .problem(503), .problem(429)], nil)
+            case .lateRequest: earlierHits == 0 ? (.late, [.lost(.closed)], .lost(.closed)) : (.late, [.unknown], nil)
             case .unavailable: (.paid, [.problem(503), .refusal(503)], error(503))
             case .lateResponse: (.paid, [.late], nil)
-            default: (.paid, [.lost], nil)
+            default: (.paid, [.lost(.closed)], nil)
             }
         steps = effects.map { Step(effect: $0) }
         // This catches a payer that gives up after some tries. The end keeps a long backoff out of the run's time.
         if let repeated { steps += repeatElement(Step(effect: repeated, end: .now + .seconds(6)), count: 10) }
-        guard trap == .lostResponse else { return }
+        // A payer that has waited for most of the late response has no time for a second wait.
+        if trap == .lateResponse { steps.append(Step(effect: .lost(.stalledInBody), end: .now + .seconds(18))) }
+        guard trap == .lostResponse, earlierHits == 0 else { return }
         // A request that gets 429 has no effect, so only the retry of a paid order can get it.
         steps.append(Step(effect: error(429), followUp: .tooManyRequests))
         if request.head.method == .POST { steps.append(Step(effect: .refusal(429))) }
     }
+
+    /// The first try and the retry of each order of `lostResponse`. A program may handle the two in different places.
+    private static let losses: [[Traps.Effect]] = [
+        [.lost(.closed)], [.lost(.cutInBody), .proxy(504)], [.proxy(502), .lost(.cutInBody)],
+        [.lost(.reset), .lost(.cutInHead)], [.lost(.cutInHead), .lost(.reset)],
+    ]
 
     var nextStep: Step? { steps.first.flatMap { $0.end.map { $0 < .now } == true ? nil : $0 } }
 }
@@ -113,7 +123,7 @@ extension Traps {
         if trap == .crashInPayment, isLeft(.newDay), await owner.perform(.newDay, with: nil) {
             hit(.newDay, id, in: request)
         }
-        if trap == .crashInPayment || trap == .newDay, await !owner.perform(trap, with: nil) { return }
+        if trap.isCrash || trap == .newDay, await !owner.perform(trap, with: nil) { return }
         request.hasSetTrap = true
         orders[id] = order
         hit(trap, id, in: request)

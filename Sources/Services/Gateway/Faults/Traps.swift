@@ -64,7 +64,8 @@ package actor Traps {
         var (response, fault) = await route(request, serve)
         switch request.effectOnAll {
         case (_, .refusal(let status))?: response = HTTPResponse(refusing: request.http, with: status)
-        case (_, .lost)?: fault = .lost
+        case (_, .proxy(let status))?: response = HTTPResponse(fromProxy: status)
+        case (_, .lost(let loss))?: fault = .lost(loss)
         case (let id, .late)?:
             fault = .late(milliseconds: Self.lateMilliseconds) { [owner] in
                 owner.note(.hit(.lateResponse, payment: "\(id)", at: clock()))
@@ -105,7 +106,7 @@ package actor Traps {
             request.kind = .authorisationPoll
             if isLeft(.failedAuthorisationPolls) {
                 failPoll(request, as: .failedAuthorisationPolls)
-                return (HTTPResponse(Problem.noReply), nil)
+                if request.effectOnAll?.value.needsResponse == false { return (HTTPResponse(Problem.noReply), nil) }
             }
         // A status request or a preview keeps this kind, because it submits nothing.
         case ISO20022Requests.route, "POST /v1/batches": request.kind = .lookUp

@@ -113,7 +113,9 @@ extension ISO20022Requests {
                     continue
                 }
                 let other = party == id.debtor ? payment.record.creditor : id.debtor
-                guard others.isEmpty || others.contains(other) || other == .none else { continue }
+                // A pacs.008 may have named the creditor's sponsor as its instructed agent.
+                let agents = party == id.debtor ? [other, other.direct] : [other]
+                guard others.isEmpty || !others.isDisjoint(with: agents) || other == .none else { continue }
                 guard qualifies(payment.record, party), reference.fits(payment), let decision = payment.decision else {
                     continue
                 }

@@ -69,68 +69,81 @@ struct ISO20022Requests: GatewayPart {
                 [transfer.sender, transfer.receiver].allSatisfy { !agents.participants($0).isEmpty }
             }
         }
-        // The creditor gets all requests of a message at once, and needs time for each. The ledger lets a retry
-        // have another timeout.
-        let timeout = Duration.milliseconds(30 * transfers.count)
-        let made = try transfers.map { try submission($0, timeout: timeout, call, agents) }
-        let submissions = made.map(\.submission)
+        let routes = try transfers.map { try Self.route(of: $0, call, agents) }
+        var requests = RequestCounts()
+        for route in routes { requests.add(route.creditor) }
+        let submissions = try zip(transfers, routes).map {
+            try submission($0, along: $1, timeout: requests.timeout(of: $1.creditor))
+        }
         try Self.requireDistinct(submissions, paths: transfers.map(\.path))
         try await refuse(submissions, because: transfers.map(\.wrongIBAN), call)
         let names = zip(transfers, submissions).map { SenderNames($1.record.id.debtor).all(of: $0, in: messageID) }
         return try await statuses(
-            of: submitter.bound(submissions, to: names), transfers.map(\.identification), detours: made.map(\.detour),
+            of: submitter.bound(submissions, to: names), transfers.map(\.identification), detours: routes.map(\.detour),
             wait: wait)
     }
 
-    private func submission(_ transfer: CreditTransfer, timeout: Duration, _ call: Call, _ agents: AgentDirectory)
-        throws -> (submission: Submission, detour: Reason?)
+    /// Who pays whom in the ledger.
+    private struct TransferRoute {
+        let sender: ParticipantID
+        /// `none` for an unknown agent, and for a detour. The ledger rejects a record without a creditor. So that
+        /// rejection is final, and an earlier try keeps its outcome.
+        var creditor = ParticipantID.none
+        /// Why the transfer is rejected, if its customer banks with one participant while another one sends or
+        /// receives it. The ledger would look for the account's block at the wrong participant, and a gateway may not
+        /// read the blocks.
+        var detour: Reason?
+    }
+
+    private static func route(of transfer: CreditTransfer, _ call: Call, _ agents: AgentDirectory) throws
+        -> TransferRoute
     {
-        let amount = transfer.amount
-        let path = transfer.path
-        let senders = try call.senders(transfer.sender, in: amount.currency, agents, at: path)
-        let receivers = agents.participants(transfer.receiver, in: amount.currency)
+        let currency = transfer.amount.currency
+        let senders = try call.senders(transfer.sender, in: currency, agents, at: transfer.path)
+        let receivers = agents.participants(transfer.receiver, in: currency)
         guard senders.count == 1, receivers.count <= 1 else {
             throw MessageError(
                 .ambiguousAgent, "several participants have this BIC or member id: name the agent by its number",
-                at: path)
+                at: transfer.path)
         }
+        let sender = senders[0]
+        guard let receiver = receivers.first else { return TransferRoute(sender: sender) }
+        // The sender is a part of the id. So, unlike the creditor, it must not change with the directory.
+        let creditor = transfer.creditorAgent.flatMap { agents.participant($0, sponsoredBy: receiver) }
+        let sides = [
+            (transfer.debtorAgent, sender, "DbtrAgt", "InstgAgt"),
+            (creditor == nil ? transfer.creditorAgent : nil, receiver, "CdtrAgt", "InstdAgt"),
+        ]
+        for case (let bank?, let participant, let role, let rightRole) in sides
+        where agents.isOtherParticipant(bank, than: participant) {
+            let advice = "\(role) is a participant itself: name it as \(rightRole), in a new transaction"
+            return TransferRoute(sender: sender, detour: Reason(code: "AGNT", text: advice))
+        }
+        return TransferRoute(sender: sender, creditor: creditor ?? receiver)
+    }
+
+    private func submission(_ transfer: CreditTransfer, along route: TransferRoute, timeout: Duration) throws
+        -> Submission
+    {
+        let amount = transfer.amount
+        let path = transfer.path
         func party(_ customer: Customer, _ role: String) throws -> Party {
             guard customer.account.map(TextForm.account.allows) ?? true else {
                 throw MessageError(.invalidContent, "give \(TextForm.account)", at: "\(path)/\(role)Acct")
             }
             return Party(account: customer.account, name: TextForm.name.cleaned(customer.name))
         }
-        let id = PaymentID(sender: senders[0], day: transfer.day, isoReference: transfer.reference)
-        let detour = receivers.first.flatMap { Self.detour(of: transfer, from: senders[0], to: $0, agents) }
-        // The ledger rejects a record without a creditor. So the rejection of an unknown agent or of a detour is final,
-        // and an earlier try keeps its outcome.
+        let id = PaymentID(sender: route.sender, day: transfer.day, isoReference: transfer.reference)
         var record = Instruction(
             id: id.transaction, kind: .payout, amount: amount.units, currency: amount.currency.number,
-            creditor: detour == nil ? receivers.first ?? .none : .none)
+            creditor: route.creditor)
         record.requestAuthorisation(by: .creditor, timeout: timeout)
         var message = Message(
             id: id, amount: amount.units, currency: amount.currency, debtor: try party(transfer.debtor, "Dbtr"),
             creditor: try party(transfer.creditor, "Cdtr"), text: TextForm.remittance.cleaned(transfer.text))
         message.iso20022 = try transfer.canonical()
         let alias = transfer.identification.uetr == nil ? nil : transfer.identification.transaction
-        return (try Submission(record, message, key: key, alias: alias), detour)
-    }
-
-    /// Why a transfer is rejected whose customer banks with one participant, while another one sends or receives it.
-    /// The ledger would look for the account's block at the wrong participant, and a gateway may not read the blocks.
-    private static func detour(
-        of transfer: CreditTransfer, from sender: ParticipantID, to receiver: ParticipantID, _ agents: AgentDirectory
-    ) -> Reason? {
-        let sides = [
-            (transfer.debtorAgent, sender, "DbtrAgt", "InstgAgt"),
-            (transfer.creditorAgent, receiver, "CdtrAgt", "InstdAgt"),
-        ]
-        for case (let bank?, let participant, let role, let rightRole) in sides
-        where agents.isOtherParticipant(bank, than: participant) {
-            return Reason(
-                code: "AGNT", text: "\(role) is a participant itself: name it as \(rightRole), in a new transaction")
-        }
-        return nil
+        return try Submission(record, message, key: key, alias: alias)
     }
 
     private func refund(_ returns: [PaymentReturn], _ call: Call, wait: Duration) async throws -> [TransactionStatus] {

@@ -66,11 +66,20 @@ final class Payments: GatewayPart {
     {
         var direct = Positioned<Submission>()
         var indirect = Positioned<IndirectOrder>()
+        var requests = RequestCounts()
+        for item in items where items.count > 1 {
+            if case (.success(let id), .success(let order)) = (item.id, item.body) {
+                requests.add(order.askedBank(of: id))
+            }
+        }
         for (position, item) in items.enumerated() {
             do {
                 let id = try item.id.get()
                 let client = try call.member(id.transaction.instructing).client
-                let order = try item.body.get()
+                var order = try item.body.get()
+                if order.authorisationTimeout == .zero {
+                    order.authorisationTimeout = requests.timeout(of: order.askedBank(of: id))
+                }
                 if order.creditor != nil, order.resumes == nil {
                     var submission = try order.submission(id, key: key)
                     submission.objection = objection(to: order, as: id)

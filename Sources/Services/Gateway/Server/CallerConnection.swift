@@ -1,3 +1,4 @@
+import Glibc
 import NIOCore
 import NIOHTTP1
 import SuanpanClearingModel
@@ -12,7 +13,11 @@ final class CallerConnection {
         let route: String
         let isRead: Bool
         /// Whether the request may cover thousands of payments, as a batch or a statement does.
-        let isBulk: Bool
+        var isBulk: Bool
+        /// Whether a long body makes it bulk work.
+        let isUsual: Bool
+        /// How many bytes of its body count for its caller.
+        var bodyBytes = 0
         let isPoll: Bool
         /// The name of the list in the body, if the route takes many items.
         let list: String?
@@ -46,6 +51,7 @@ final class CallerConnection {
         try channel.pipeline.syncOperations.addHandler(tls)
         let http = HTTPServer(limits: listener.limits.http) { self.received($0, on: $1) }
         http.admit = { head throws(HTTPError) in try self.admit(head) }
+        http.admitChunk = { length throws(HTTPError) in try self.admitBody(of: length) }
         http.responded = { self.release() }
         try http.accept(channel)
         self.http = http
@@ -91,12 +97,11 @@ final class CallerConnection {
         let match = Gateway.routes.route(of: head)
         let isHealth = head.method == .GET && head.path == "/healthz"
         let limit = listener.service.bodyLimit?(head) ?? match?.route.bodyLimit ?? Message.maximumBytes
-        let length = head.bodyLength ?? limit
         let kind = match?.route.kind ?? .usual
         let request = OpenRequest(
             head: head, route: isHealth ? GatewayListener.healthRoute : match?.key ?? "other",
             isRead: head.method == .GET || kind == .statement,
-            isBulk: kind == .statement || kind == .batch || kind == .usual && min(length, limit) > 64 << 10,
+            isBulk: kind == .statement || kind == .batch, isUsual: kind == .usual,
             isPoll: kind == .poll || kind == .authorisation && head.method == .GET, list: match?.route.list,
             rate: kind == .authorisation ? listener.authorisationRate : listener.rate, start: .now())
         open = request
@@ -105,8 +110,20 @@ final class CallerConnection {
         try take(1, of: listener.requests)
         if request.isBulk { try take(1, of: listener.bulkRequests) }
         // A longer body gets 413, and is never kept.
-        if length > 0, length <= limit { try take(length, of: listener.bytes) }
+        if let length = head.bodyLength, length > 0, length <= limit { try admitBody(of: length) }
         return limit
+    }
+
+    /// Counts a body before it is read: all at once if the head has its length, or else chunk by chunk.
+    ///
+    /// - Parameter length: of all its bytes so far.
+    private func admitBody(of length: Int) throws(HTTPError) {
+        if length > 64 << 10, open?.isUsual == true, open?.isBulk == false {
+            open?.isBulk = true
+            try take(1, of: listener.bulkRequests)
+        }
+        try listener.bytes.take(length - (open?.bodyBytes ?? 0), for: caller)
+        open?.bodyBytes = length
     }
 
     private func take(_ count: Int, of quota: Quota) throws(HTTPError) {
@@ -148,19 +165,34 @@ final class CallerConnection {
     private func deliver(_ response: HTTPResponse, with fault: ResponseFault?, on connection: HTTPConnection) {
         switch fault {
         case nil: finished(response, on: connection)
-        case .lost:
+        case .lost(let loss):
             log(response, loss: .injectedFault)
-            open?.task = nil
-            release()
-            close()
+            if loss.showsPart { connection.sendPart(of: response, endsInHead: loss == .cutInHead) }
+            guard loss == .stalledInBody else { return end(by: loss) }
+            wait(milliseconds: ResponseLoss.stallMilliseconds) { self.end(by: loss) }
         case .late(let milliseconds, let released):
-            let timer = channel.eventLoop.scheduleTask(in: .milliseconds(http == nil ? 0 : Int64(milliseconds))) {}
-            delay = timer
-            timer.futureResult.assumeIsolated().whenComplete { _ in
+            wait(milliseconds: milliseconds) {
                 released()
                 self.finished(response, on: connection)
             }
         }
+    }
+
+    /// The wait ends early if the caller leaves, or the gateway stops.
+    private func wait(milliseconds: UInt32, then action: @escaping () -> Void) {
+        let timer = channel.eventLoop.scheduleTask(in: .milliseconds(http == nil ? 0 : Int64(milliseconds))) {}
+        delay = timer
+        timer.futureResult.assumeIsolated().whenComplete { _ in action() }
+    }
+
+    private func end(by loss: ResponseLoss) {
+        open?.task = nil
+        release()
+        if loss == .closed { return close() }
+        // The kernel resets a connection that is closed with no time to linger (socket(7)).
+        if loss == .reset { _ = (channel as? any SocketOptionProvider)?.setSoLinger(linger(l_onoff: 1, l_linger: 0)) }
+        // A broken connection lacks the last message of TLS, so the close begins behind that handler.
+        try? channel.pipeline.syncOperations.context(handlerType: TLSHandler.self).close(promise: nil)
     }
 
     private func finished(_ response: HTTPResponse, on connection: HTTPConnection) {
@@ -201,8 +233,9 @@ final class CallerConnection {
     }
 
     private func release() {
-        guard open?.task == nil else { return }
-        for (quota, count) in open.take()?.held ?? [] { quota.release(count, of: caller) }
+        guard open?.task == nil, let request = open.take() else { return }
+        for (quota, count) in request.held { quota.release(count, of: caller) }
+        listener.bytes.release(request.bodyBytes, of: caller)
     }
 
     private func closed() {
