@@ -111,7 +111,8 @@ struct OpenRequestTests {
         let network = try TestNetwork(shards: 1)
         defer { network.end() }
         let (payer, third, bank) = try (network.gateway(as: 3001), network.gateway(as: 18), network.gateway(as: 20))
-        let bulk = (1...1_000).map { (payer.id("\($0)"), order) }
+        let patient = order.replacing(#""amount""#, with: #""authorisationTimeout": 600, "amount""#)
+        let bulk = (1...1_000).map { (payer.id("\($0)"), patient) }
         try eventually("the reservations") {
             _ = try payer.start(.POST, "/v1/payments?wait=0", Bulk.payments(bulk)).reply()
             return try payer.get("/v1/positions/3001")["reserved"] == "100000"
@@ -124,14 +125,21 @@ struct OpenRequestTests {
         func nextPages() throws -> [[String]] { try (1...2).map { _ in try ids(bank.get("/v1/authorisations")) } }
         try ask("a")
         let first = try nextPages()
-        #expect(first.map(\.count) == [PageSize.short, 4 * PageSize.short] && first.joined().contains(third.id("a")))
+        #expect(first.map(\.count) == [PageSize.short, 5 * PageSize.short] && first[1].contains(third.id("a")))
         var seen = Set(first.joined())
         try eventually("all requests") {
             try seen.formUnion(ids(bank.get("/v1/authorisations")))
             return seen.count == 1_001
         }
         try ask("b")
-        #expect(try nextPages().joined().contains(third.id("b")))
+        // The bank misses both requests, and they come again before a thousand others do.
+        let urgent = Set(["a", "b"].map(third.id))
+        #expect(try (nextPages() + nextPages()).dropFirst().allSatisfy(urgent.isSubset))
+        seen = []
+        try eventually("all requests again") {
+            try seen.formUnion(ids(bank.get("/v1/authorisations")))
+            return seen.count == 1_002
+        }
     }
 
     @Test(arguments: ["creditor", "debtor"])
@@ -153,6 +161,9 @@ struct OpenRequestTests {
             #expect(replies.map(\.summary) == [side == "debtor" ? "200 voided" : "404 notFound", "200 accepted"])
             #expect(side == "debtor" || replies[0].body.contains("nothing is paid"))
         }
+        // A gateway that does not serve a bank cannot tell it that nothing is paid.
+        bank.gateway.members[ParticipantID(UInt32(asked))] = nil
+        #expect(try bank.put(paths[1] + "/authorisation", #"{"approved": false}"#).summary == "403 forbidden")
     }
 
     @Test func onlyTheAuthoriserGetsARequest() throws {

@@ -139,7 +139,8 @@ private struct Parties {
     func onlyTheAuthoriserResponds() throws {
         let (yes, no) = (#"{"approved": true}"#, #"{"approved": false, "reason": "accountBlocked"}"#)
         let path = try reserve("asks-debtor", for: "debtor")
-        try expect("404 notFound", for: strangers + [creditor]) { try $0.put("\(path)/authorisation", yes) }
+        try expect("404 notFound", for: strangers.dropFirst() + [creditor]) { try $0.put("\(path)/authorisation", yes) }
+        #expect(try outsider.put("\(path)/authorisation", yes).summary == "403 forbidden", "no gateway serves it")
         #expect(try sender.put("\(path)/authorisation", yes).summary == "403 forbidden")
         #expect(try debtor.get(path).summary == "202 reserved")
         for response in [yes, yes, no] {

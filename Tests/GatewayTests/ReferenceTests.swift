@@ -109,7 +109,7 @@ struct ReferenceTests {
         _ = try request(from: spoiler, "swap", uetr: 20, "9000")
         try victim.awaitEvent("authorisationRequest", spoiler.caller.id(XMLBank.uetr(20)))
         _ = try spoiler.caller.put("/v1/payments/\(spoiler.caller.id(XMLBank.uetr(20)))/cancellation")
-        #expect(try approve("<OrgnlTxId>swap</OrgnlTxId>") == "202 PDNG AG09")
+        #expect(try approve("<OrgnlTxId>swap</OrgnlTxId>") == "200 RJCT DS02")
         _ = try request(from: spoiler, "swap", uetr: 21, "0.01")
         try victim.awaitEvent("authorisationRequest", spoiler.caller.id(XMLBank.uetr(21)))
         #expect(try approve("<OrgnlTxId>swap</OrgnlTxId>") == "202 PDNG ambiguousOriginal")

@@ -31,9 +31,10 @@ struct SponsorTests {
 
     /// Sends the message, and lets this bank approve it.
     private func pay(_ message: String, _ number: Int, approvedBy bank: XMLBank) throws {
+        let toSponsor = bank.participant == 20 ? "" : agent("InstdAgt", 20)
         let sent = payer.caller.start(.POST, "/v1/iso20022?wait=60", message)
         try bank.awaitEvent("authorisationRequest", payer.caller.id(XMLBank.uetr(number)))
-        #expect(try bank.send(bank.pacs002(original(number) + "<TxSts>ACCP</TxSts>")) == "200 ACSP")
+        #expect(try bank.send(bank.pacs002(original(number) + "<TxSts>ACCP</TxSts>" + toSponsor)) == "200 ACSP")
         #expect(try payer.read(sent.reply().body, "TxSts") == "ACSP")
     }
 
@@ -60,7 +61,9 @@ struct SponsorTests {
 
         let refund = "<RtrId>R</RtrId>" + original(1) + agent("InstdAgt", 3001)
         #expect(try sponsor.send(sponsor.pacs004(refund, "1")) == "422 AG09")
-        #expect(try small.send(small.pacs004(refund, "1")) == "200 ACSP")
+        #expect(try small.send(small.pacs004(refund.replacing("3001", with: "21"), "1")) == "422 AG09")
+        let returned = name.contains("BIC") ? refund : refund.replacing("3001", with: "20")
+        #expect(try small.send(small.pacs004(returned, "1")) == "200 ACSP")
         #expect(try network.debits(of: smallID.rawValue) == 100 && network.debits(of: 3001) == 100)
         #expect(try sponsor.caller.get("/v1/events").body.contains(#""events":[]"#))
         try network.expectValidAudit()
@@ -74,6 +77,21 @@ struct SponsorTests {
         try network.block("62220001", at: smallID.rawValue)
         #expect(try payer.send(pacs008(2, to: name)) == "200 RJCT \(Outcome.blockedByAuthority.isoReason ?? "")")
         #expect(try network.debits(of: 3001) == 100)
+    }
+
+    @Test func aQueryThroughTheSponsorMeansNoDirectPayment() throws {
+        defer { network.end() }
+        try pay(pacs008(1, to: "<BICFI>ELSECNBJ</BICFI>", through: small.participant), 1, approvedBy: small)
+        #expect(try payer.send(payer.pacs028(["<OrgnlTxId>T1</OrgnlTxId>" + agent("InstdAgt", 20)])) == "202 PDNG AG09")
+    }
+
+    @Test func aCancelledRequestIsRejectedForItsCreditor() throws {
+        defer { network.end() }
+        let id = payer.caller.id(XMLBank.uetr(1))
+        _ = try payer.caller.post("/v1/iso20022?wait=0", pacs008(1, to: XMLBank.agent(small.participant)))
+        try small.awaitEvent("authorisationRequest", id)
+        #expect(try payer.caller.put("/v1/payments/\(id)/cancellation").result == "voided")
+        #expect(try small.send(small.pacs002(original(1) + "<TxSts>RJCT</TxSts>")).hasPrefix("200 RJCT"))
     }
 
     @Test func otherDetoursAreRejected() throws {

@@ -61,6 +61,9 @@ def authorise():  # In a thread of its own, so that no request waits while credi
             status = result.get("payment", {}).get("status")
             if status == "rejected" or result["httpStatus"] == 404:
                 books.execute("DELETE FROM holds WHERE ledgerId = ?", [result["id"]])
+            elif result["httpStatus"] == 410:  # The cluster has forgotten the day. The hold waits for a clerk.
+                print(f"see in the statements whether {result['id']} was paid", file=sys.stderr)
+                books.execute("UPDATE holds SET since = NULL WHERE ledgerId = ?", [result["id"]])
             elif status == "accepted":  # The funds stay held until the event is booked.
                 books.execute("DELETE FROM holds WHERE ledgerId = (SELECT ledgerId FROM entries WHERE ledgerId = ?)",
                     [result["id"]])

@@ -100,8 +100,8 @@ paths:
         is answered or over, and may come for a moment longer. So hold the funds of each `ledgerId` once, and pause
         before the next poll if you leave a request open. Book payments from `/v1/events`.
 
-        A page need not have all open requests. It has up to 16 at first, and grows to 1,000 if you keep up. Answer it
-        before you poll again, so that an urgent request waits behind few others.
+        A page need not have all open requests. It has up to 16 new ones at first, and up to 1,000 if you keep up. Answer
+        it before you poll again, so that an urgent request waits behind few others.
       parameters:
         - name: participant
           in: query
@@ -170,7 +170,8 @@ paths:
         Release the funds after `rejected`, and after 404: the sender has cancelled a request that you have seen.
 
         No event tells you that the sender has cancelled. So decline a request that you have held for too long, even
-        if you have approved it. After `accepted`, keep the funds for the event. Never release by your clock alone.
+        if you have approved it. After `accepted`, keep the funds for the event. After 410, read your statements.
+        Never release by your clock alone.
       parameters:
         - $ref: "#/components/parameters/id"
         - $ref: "#/components/parameters/wait"

@@ -22,6 +22,8 @@ package struct PaymentDetails: Sendable {
     package var returnReason: Reason?
     /// The authoriser's own reason for a decline. The ledger knows only ten.
     package var declineReason: Reason?
+    /// The instructed agent of the sender's pacs.008. It is the creditor, or the creditor's sponsor.
+    package var instructedAgent: Agent?
     /// The fields of the transaction, if its sender has written ISO 20022.
     var fields: [XMLElement]?
 
@@ -48,6 +50,7 @@ package struct PaymentDetails: Sendable {
         {
             fields = element.children
             identification = transfer.identification
+            instructedAgent = transfer.receiver
             debtor.add(field, role: "Dbtr", participant: transfer.sender)
             creditor.add(field, role: "Cdtr", participant: transfer.receiver)
             purpose = field.optionalText("Purp", "Cd") ?? field.optionalText("Purp", "Prtry")

@@ -134,6 +134,8 @@ final class Authorisations: GatewayPart {
         do {
             return try await lookups.payment(id, for: call)
         } catch let problem as Problem where problem.code == .notFound {
+            // The gateway has not looked at the payments of a participant that it does not serve.
+            for participant in call.caller.participants { _ = try call.member(participant) }
             throw Problem.noSuchRequest
         }
     }

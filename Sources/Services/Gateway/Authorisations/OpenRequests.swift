@@ -1,4 +1,5 @@
 import SuanpanClearingModel
+import SuanpanGatewayModel
 import SuanpanGatewayStore
 import SuanpanWire
 import Synchronization
@@ -67,16 +68,25 @@ final class OpenRequests: Sendable {
         }
     }
 
-    /// First the requests that no poll has got, by their deadlines, and then those that were shown longest ago. So
-    /// neither a bulk nor requests that wait for their customers hide an urgent one, however many they are.
+    /// First the requests that no poll has got, by their deadlines. So neither a bulk nor requests that wait for their
+    /// customers hide an urgent one, however many they are.
+    ///
+    /// Then each page repeats the most urgent of the others, because the bank may have missed them, or its answers may
+    /// be lost. If there is room, it also repeats those that were shown longest ago, so that each one comes again.
     func nextPage(for party: ParticipantID) -> [PaymentNotification] {
         let now = ContinuousClock.now
         let (requests, size) = all.withLock { all in
             (all[party].map { Array($0.requests.values) } ?? [], all[party]?.pageSize.beginPage(at: now) ?? 0)
         }
-        let never = now - .seconds(86_400)
-        let ranks = requests.enumerated().map { ($1.shownAt ?? never, $1.deadline, position: $0) }
-        return ranks.sorted(by: <).prefix(size).map { requests[$0.position].line }
+        let deadlines = requests.map(\.deadline)
+        let byDeadline = requests.indices.sorted { deadlines[$0] < deadlines[$1] }
+        let shown = byDeadline.compactMap { position in requests[position].shownAt.map { (time: $0, at: position) } }
+        var page = Array(byDeadline.filter { requests[$0].shownAt == nil }.prefix(size))
+        let hasRoom = page.count < size
+        let share = max(PageSize.short, (size - page.count) / 2)
+        page += shown.prefix(share).map(\.at)
+        if hasRoom { page += shown.dropFirst(share).sorted(by: <).prefix(share).map(\.at) }
+        return page.prefix(BulkRequest.maximumItems).map { requests[$0].line }
     }
 
     /// - Parameter lines: a part of the last page.

@@ -1,6 +1,6 @@
 import SuanpanGatewayModel
 
-/// How many open authorisation requests one bank gets in a page (docs/internals/decisions/0072-ordinary-day.md).
+/// How many new authorisation requests one bank gets in a page (docs/internals/decisions/0072-ordinary-day.md).
 ///
 /// A bank sees no new request while it works through a page, and a request usually times out after a second. So a page
 /// has only as many as the bank answers in a quarter of a second more than it needs for a short page. No fixed size
@@ -23,7 +23,7 @@ package struct PageSize {
 
     package init() {}
 
-    /// Begins a page, and returns how many requests it may have.
+    /// Begins a page, and returns how many new requests it may have.
     package mutating func beginPage(at now: ContinuousClock.Instant) -> Int {
         let size = max(new, answered)
         // A bank that polls again without having answered is not kept busy by its pages.

@@ -97,10 +97,13 @@ extension ISO20022Requests {
         qualifies: (Instruction, ParticipantID) -> Bool
     ) async throws -> [PaymentView] {
         // An agent that is no participant may be the network itself.
-        var others: Set<ParticipantID> = []
-        if let receiver = reference.receiver { others = try await agentCache.agents(of: self).participants(receiver) }
+        var named: Set<ParticipantID> = []
+        let agents = reference.receiver == nil ? nil : try await agentCache.agents(of: self)
+        if let receiver = reference.receiver, let agents { named = agents.participants(receiver) }
         var found: [TransactionID: PaymentView] = [:]
         for party in try await senders(of: reference, call) {
+            // A sponsored bank may send all its messages to its sponsor, whoever the other party is.
+            let others = party.sponsor.map(named.contains) == true ? [] : named
             var ids = try await candidates(
                 for: reference, of: party, paidBy: others, on: reference.day.map { $0...$0 } ?? days, mayBeOwn: mayBeOwn
             )
@@ -113,9 +116,14 @@ extension ISO20022Requests {
                     continue
                 }
                 let other = party == id.debtor ? payment.record.creditor : id.debtor
-                // A pacs.008 may have named the creditor's sponsor as its instructed agent.
-                let agents = party == id.debtor ? [other, other.direct] : [other]
-                guard others.isEmpty || !others.isDisjoint(with: agents) || other == .none else { continue }
+                // The party's own pacs.008 may have gone through the creditor's sponsor.
+                var isThroughSponsor: Bool {
+                    guard party == id.debtor, let sponsor = other.sponsor, others.contains(sponsor),
+                        let instructed = payment.details.instructedAgent
+                    else { return false }
+                    return agents?.participants(instructed).contains(sponsor) == true
+                }
+                guard others.isEmpty || others.contains(other) || other == .none || isThroughSponsor else { continue }
                 guard qualifies(payment.record, party), reference.fits(payment), let decision = payment.decision else {
                     continue
                 }

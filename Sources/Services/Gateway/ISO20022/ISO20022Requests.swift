@@ -160,10 +160,9 @@ struct ISO20022Requests: GatewayPart {
         let path = refund.original.path
         let original = try await original(of: refund, call)
         if let receiver = refund.original.receiver {
-            let payer = original.record.id.debtor
-            guard
-                try await agentCache.agents(of: self, isEnough: { $0.participants(receiver).contains(payer) })
-                    .participants(receiver).contains(payer)
+            let allowed = [original.record.id.debtor, original.record.creditor.sponsor].compactMap { $0 }
+            let fits: @Sendable (AgentDirectory) -> Bool = { !$0.participants(receiver).isDisjoint(with: allowed) }
+            guard try await fits(agentCache.agents(of: self, isEnough: fits))
             else { throw MessageError(.originalUnknown, "InstdAgt has not paid the original", at: path) }
         }
         guard amount.currency.number == original.record.currency else {
