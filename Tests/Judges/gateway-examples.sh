@@ -71,8 +71,10 @@ for name in void-1 void-2; do
     sql bank.sqlite "INSERT INTO holds VALUES ('3001-3001-$day-$name', '', 100, 0)" >/dev/null
 done
 sql bank.sqlite "INSERT INTO holds SELECT ledgerId, '', 100, 0 $paid LIMIT 1" >/dev/null
+# The cluster has forgotten the day of this hold. So it must stay, and wait for a clerk.
+sql bank.sqlite "INSERT INTO holds VALUES ('3002-1-20200101-1', '', 100, 0)" >/dev/null
 start_bank
-await 0 "SELECT count(*) FROM holds"
+await "3002-1-20200101-1 clerk" "SELECT ledgerId || ' ' || ifnull(since, 'clerk') FROM holds"
 # The payer keeps the id that it has stored, even if the day is another one by now.
 sql payer.sqlite "INSERT INTO orders VALUES ('order/3', '3001-3001-20200101-order/3', '52.00', NULL)" >/dev/null
 if pay order/3 2>/dev/null; then fail "the payer has taken a new id for an old order"; fi

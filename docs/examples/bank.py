@@ -32,8 +32,8 @@ def hold(books, payment):
     """Returns whether the funds are held. A request may come twice, and holds them once."""
     id, account, amount = payment["ledgerId"], payment["debtor"]["account"], int(payment["amount"])
     books.execute("""INSERT OR IGNORE INTO holds SELECT ?1, ?2, ?3, ?4 WHERE ?3 <= ?5
-        + (SELECT total(iif(type = 'credit', amount, -amount)) FROM entries WHERE account = ?2)
-        - (SELECT total(amount) FROM holds WHERE account = ?2)""",
+        + (SELECT ifnull(sum(iif(type = 'credit', amount, -amount)), 0) FROM entries WHERE account = ?2)
+        - (SELECT ifnull(sum(amount), 0) FROM holds WHERE account = ?2)""",
         (id, account, amount, time.time(), ACCOUNTS[account]))
     return bool(books.execute("SELECT * FROM holds WHERE ledgerId = ?", [id]).fetchall())
 
