@@ -53,7 +53,7 @@ struct OrdinaryDay: Sendable {
         let (debtor, instructing) = parties[number % parties.count]
         let group = number / parties.count
         let invoice = group / 7 + 1
-        // They also differ from each other only by case, by leading zeros, or after a hyphen.
+        // Some of these references differ only by case, by leading zeros, or after a hyphen.
         let references = [
             "INV-\(invoice)", "inv-\(invoice)", "INV-\(invoice)-2", "\(invoice)", "00\(invoice)", "#\(invoice)/A 1",
             "8a562c67-ca16-48ba-b074-\(100_000_000_000 + invoice)",

@@ -17,7 +17,7 @@ struct ProgramJournal {
         var firstLine: Int { lines.values.min() ?? 0 }
     }
 
-    /// What a line says that a payment is about.
+    /// The amount that one line gives for a payment.
     struct Amount {
         let ledgerID: String
         /// In minor units.
@@ -65,7 +65,7 @@ struct ProgramJournal {
             guard keys.contains(key) else { throw WrongLine(description: "has an unknown key '\(key)'") }
             switch value {
             case .text(let text): fields[key] = text.isEmpty ? nil : text
-            // This is the shortest text that gives the same `Double`.
+            // Swift prints the shortest text that gives the same `Double`, so the number 19.99 becomes "19.99".
             case .number(let number) where key == "amountDecimal": fields[key] = "\(number)"
             // Two larger numbers may be the same `Double`.
             case .number(let number) where number == number.rounded() && abs(number) < 0x1p53:
@@ -84,14 +84,14 @@ struct ProgramJournal {
         }
         guard let id = PaymentID(text) else { throw WrongLine(description: "needs an id like \(PaymentID.form)") }
         let stated = try Self.amounts(in: fields)
-        var attempt: Int?
-        defer {
+        func addAmounts(of attempt: Int?) {
             amounts += stated.map { Amount(ledgerID: "\(id.transaction)", units: $0, line: line, attempt: attempt) }
         }
         guard fields["booking"] == nil else {
             if let key = ["order", "id", "outcome"].first(where: fields.keys.contains) {
-                throw WrongLine(description: "has '\(key)' beside 'booking'")
+                throw WrongLine(description: "has '\(key)' beside 'booking': give a booking a line of its own")
             }
+            addAmounts(of: nil)
             return bookings["\(id.transaction)", default: []].append(line)
         }
         guard senders.contains(id.transaction.instructing) else {
@@ -100,11 +100,11 @@ struct ProgramJournal {
         let belief = try Self.belief(fields["outcome"])
         let order = fields["order"]
         if let known = positions[id.transaction]?.last(where: { order == nil || attempts[$0].order == order }) {
-            attempt = known
+            addAmounts(of: known)
             return attempts[known].lines.merge([belief: line], uniquingKeysWith: min)
         }
         guard let order else { throw WrongLine(description: "has a new id, but no 'order'") }
-        attempt = attempts.count
+        addAmounts(of: attempts.count)
         positions[id.transaction, default: []].append(attempts.count)
         attempts.append(Attempt(order: order, id: id, lines: [belief: line]))
     }

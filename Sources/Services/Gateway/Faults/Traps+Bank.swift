@@ -6,12 +6,12 @@ import SuanpanGatewayStore
 extension Traps {
     /// An older authorisation request might time out before its bank has had the time for a retry.
     private static let freshMilliseconds: UInt64 = 1_500
-    /// `nil` = the poll is served, which ends a bank's backoff.
+    /// What consecutive polls get in the traps for failed polls. `nil` = it is served, which ends a bank's backoff.
     private static let failedPolls: [Effect?] = [
         .refusal(503), .lost(.closed), .refusal(429), nil, .lost(.cutInBody), .proxy(502), nil, .lost(.reset),
         .lost(.cutInHead),
     ]
-    /// Only the last one arrives.
+    /// What the answers of the trap `failedAnswers` get. Only the last of them reaches the cluster.
     private static let failedAnswers: [Effect] = [
         .problem(503), .lost(.closed), .unknown, .proxy(502), .lost(.cutInBody),
     ]
