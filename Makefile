@@ -11,7 +11,7 @@ build for the next time, in the volume suanpan-build:
 docker run --rm --init --interactive --tty --workdir /suanpan \$(nothing)
     --volume "$$PWD:/suanpan" --volume suanpan-build:/suanpan/.build \$(nothing)
     swift:6.3-bookworm \$(nothing)
-    sh -c 'scripts/prerequisites.sh make:make && make $(strip $(or $(MAKECMDGOALS),demo) $(MAKEOVERRIDES))'
+    sh -c 'scripts/build/prerequisites.sh make:make && make $(strip $(or $(MAKECMDGOALS),demo) $(MAKEOVERRIDES))'
 
 endef
 ifneq ($(shell uname -s),Linux)
@@ -27,40 +27,40 @@ demo: build ## failover, peak, settlement and audit; CONSOLE=1 in a browser
 	@.build/release/suanpan demo $(if $(CONSOLE),--console) $(ARGUMENTS)
 
 oversight: ## finds, traces and blocks a mule ring on a cluster of its own
-	@scripts/oversight.sh
+	@Tests/System/oversight.sh
 
 build: ## builds .build/release/suanpan
-	@scripts/build.sh
+	@scripts/build/build.sh
 
 check: ## one test target in a debug build: T=Ledger [F=name]
-	@scripts/swift.sh --debug test '$(T)' --filter '$(value F)'
+	@scripts/build/swift.sh --debug test '$(T)' --filter '$(value F)'
 
 test: ## all tests that need no cluster
-	@scripts/test.sh
+	@scripts/check/test.sh
 
 verify: ## all checks of CI, or one slice of them: SLICE=gateway
-	@scripts/verify.sh $(SLICE)
+	@scripts/check/verify.sh $(SLICE)
 
 sim: ## 200 simulated worlds, or ARGUMENTS="--seed 7 --verbose"
-	@scripts/sim.sh $(ARGUMENTS)
+	@scripts/check/sim.sh $(ARGUMENTS)
 
 microbench: ## instructions and copied bytes per payment, against their budgets
-	@scripts/microbench.sh
+	@scripts/measure/microbench.sh
 
 lint: ## checks formatting, mutations, workflow and chart
-	@scripts/lint.sh
+	@scripts/check/lint.sh
 
 fix: ## formats the sources
-	@scripts/fix.sh
+	@scripts/check/fix.sh
 
 golden: ## rewrites the golden screens, commands.md and metrics.md
-	@scripts/golden.sh
+	@scripts/check/golden.sh
 
 docs: ## builds the documentation as a site, in .build/site
-	@scripts/docs.sh
+	@scripts/docs/docs.sh
 
 release: ## an archive and a Debian package that need no Swift, in .build/dist
-	@scripts/release.sh
+	@scripts/release/release.sh
 
 clean: ## deletes all builds
-	@scripts/clean.sh
+	@scripts/build/clean.sh

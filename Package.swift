@@ -347,7 +347,7 @@ func dependency(_ name: String) -> Target.Dependency {
 }
 
 /// Warnings are no errors here, because a newer compiler or library brings new ones. CI fails on them, with
-/// scripts/check-warnings.py.
+/// scripts/check/check-warnings.py.
 func settings(isOptimised: Bool) -> [SwiftSetting] {
     isOptimised ? [] : [.unsafeFlags(["-Onone", "-no-emit-module-separately-wmo"], .when(configuration: .release))]
 }
@@ -358,7 +358,7 @@ func library(_ path: String, imports: String...) -> Target {
         swiftSettings: settings(isOptimised: true))
 }
 
-/// scripts/swift.sh sets the variable. A plain `swift build --configuration release` optimises everything.
+/// scripts/build/swift.sh sets the variable. A plain `swift build --configuration release` optimises everything.
 func coldLibrary(_ path: String, imports: String...) -> Target {
     .target(
         name: module(path), dependencies: imports.map(dependency), path: "Sources/\(path)",

@@ -22,7 +22,7 @@ jobs:
         with:
           persist-credentials: false
       - id: list
-        run: echo "names=$(scripts/verify.sh --list | jq --raw-input --null-input -c '[inputs]')" >>"$GITHUB_OUTPUT"
+        run: echo "names=$(scripts/check/verify.sh --list | jq --raw-input --null-input -c '[inputs]')" >>"$GITHUB_OUTPUT"
 
   verify:
     needs: slices
@@ -33,7 +33,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     container:
-      # Debian 12, because scripts/prerequisites.sh installs Debian's packages: Chromium, Prometheus, Valgrind.
+      # Debian 12, because scripts/build/prerequisites.sh installs Debian's packages: Chromium, Prometheus, Valgrind.
       image: swift:6.3-bookworm
       # The cluster tests make network and mount namespaces, and cgroups. They also kill processes whose parents have
       # exited, so an init process must reap them.
@@ -42,7 +42,7 @@ jobs:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
-      - run: scripts/prerequisites.sh make:make
+      - run: scripts/build/prerequisites.sh make:make
       - name: Let git read a checkout that belongs to another user
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: make verify SLICE=${{ matrix.slice }}
@@ -65,6 +65,6 @@ jobs:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
-      - run: scripts/prerequisites.sh make:make
+      - run: scripts/build/prerequisites.sh make:make
       - run: make demo
       - run: make test

@@ -26,7 +26,7 @@ jobs:
           grep -E "^## $(cat VERSION) \([0-9-]{10}\)$" CHANGELOG.md
       - name: Let git read a checkout that belongs to another user
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: scripts/verify.sh release
+      - run: scripts/check/verify.sh release
       - name: The program names this commit, unmodified
         run: .build/full/release/suanpan --version | grep -F "(commit $(git rev-parse --short=12 HEAD),"
       - uses: actions/upload-artifact@v4

@@ -2,7 +2,7 @@ import Foundation
 import Testing
 import Yams
 
-/// What `suanpan cluster generate` writes. scripts/machines-test.sh runs it on real systemd and Docker.
+/// What `suanpan cluster generate` writes. Tests/System/machines-test.sh runs it on real systemd and Docker.
 extension RealProcesses {
     private static let repository = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
         .deletingLastPathComponent().deletingLastPathComponent().path

@@ -39,7 +39,7 @@ extension RealProcesses {
         settle.signal(SIGINT)
         try cluster.mustRun(["oversight", "export", "--once"])
 
-        let python = try cluster.launch(["\(CommandHelp.repository)/scripts/python.sh"]).wait(seconds: 300)
+        let python = try cluster.launch(["\(CommandHelp.repository)/scripts/build/python.sh"]).wait(seconds: 300)
         let judge = [
             python.out.trimmingCharacters(in: .newlines) + "/python",
             "\(CommandHelp.repository)/Tests/Judges/judge-export.py",
@@ -126,7 +126,7 @@ extension LocalCluster {
         let command = ["sh", "-c", script, try Self.binary(), directory, "\(root)/small"]
         let outcome = try launch(["unshare", "--mount"] + (geteuid() == 0 ? [] : ["--map-root-user"]) + command).wait()
         #expect(outcome.out.hasSuffix("exit 1\npaid\n2\nexit 0\nexit 1\n") && outcome.code == 78, "\(outcome)")
-        for text in ["No space left on device", "export again", "\"nothing\" not found", "scripts/duckdb.sh"] {
+        for text in ["No space left on device", "export again", "\"nothing\" not found", "scripts/build/duckdb.sh"] {
             #expect(outcome.error.contains(text), "\(outcome)")
         }
     }

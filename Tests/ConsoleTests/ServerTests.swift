@@ -112,7 +112,7 @@ struct ServerTests {
         }
     }
 
-    /// A container's port mapping or a proxy gives the console another name and port. scripts/image-test.sh tries
+    /// A container's port mapping or a proxy gives the console another name and port. Tests/System/image-test.sh tries
     /// 0.0.0.0, in a network of its own.
     @Test(arguments: [("http", "localhost:8080"), ("http", "192.0.2.1:7390"), ("https", "console.example")])
     func onAnotherAddressAnyNameServesButOnlyItsOwnPage(scheme: String, host: String) async throws {

@@ -1,7 +1,7 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-// A bank's package, for scripts/library-test.sh. Its targets have names that Suanpan's folders have too.
+// A bank's package, for Tests/System/library-test.sh. Its targets have names that Suanpan's folders have too.
 let package = Package(
     name: "bank",
     dependencies: [

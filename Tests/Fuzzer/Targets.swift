@@ -8,7 +8,7 @@ import SuanpanSettlement
 import SuanpanText
 import SuanpanWire
 
-// The targets of scripts/fuzz.sh, one for each parser of bytes from outside. A target may throw, but must not trap.
+// The targets of scripts/check/fuzz.sh, one for each parser of bytes from outside. A target may throw, but must not trap.
 // CardMessage.swift is a link, because its own module would bring the whole network stack into this build.
 
 private let targets: [String: @Sendable ([UInt8]) throws -> Void] = [

@@ -5,7 +5,7 @@ import SuanpanGatewayStore
 import SuanpanTestKit
 import Testing
 
-/// An empty message store. `scripts/with-postgres.sh` adds PostgreSQL to the tests.
+/// An empty message store. `Tests/Harness/with-postgres.sh` adds PostgreSQL to the tests.
 struct Place: Sendable {
     enum Kind: Sendable { case sqlite, postgres }
 

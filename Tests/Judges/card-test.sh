@@ -3,4 +3,4 @@
 # PAYMENTS (default 300) and SEED choose the run. With SUANPAN_BINARY, the script uses that program and builds none.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-exec scripts/with-gateway.sh "$(scripts/python.sh)/python" -B Tests/Judges/card-test.py
+exec Tests/Harness/with-gateway.sh "$(scripts/build/python.sh)/python" -B Tests/Judges/card-test.py

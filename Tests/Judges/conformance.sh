@@ -16,8 +16,8 @@ conformance: SUANPAN_TEST_DATA must name a folder with ISO's schemas and sample 
   messages/INDEX.csv   a row for each, with the columns set, file, message (as in pacs.008.001.08) and header_result
                        (INVALID if its header does not follow the schema)
 END
-    # scripts/verify.sh reports this code as `skipped`.
+    # scripts/check/verify.sh reports this code as `skipped`.
     exit 77
 fi
-scripts/prerequisites.sh python3:python3 xmllint:libxml2-utils
-scripts/with-gateway.sh python3 Tests/Judges/conformance.py "$data"
+scripts/build/prerequisites.sh python3:python3 xmllint:libxml2-utils
+Tests/Harness/with-gateway.sh python3 Tests/Judges/conformance.py "$data"

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Uses the gateway's page in a real Chromium, with a bank's .p12 file: tests it, or takes pictures of it.
 
-Usage: scripts/with-gateway.sh Tests/Judges/gateway-browser.py [--pictures FOLDER]
+Usage: Tests/Harness/with-gateway.sh Tests/Judges/gateway-browser.py [--pictures FOLDER]
 """
 
 import argparse
@@ -16,7 +16,7 @@ import sys
 import threading
 from pathlib import Path
 
-subprocess.run([Path(__file__).resolve().parents[2] / "scripts/prerequisites.sh",
+subprocess.run([Path(__file__).resolve().parents[2] / "scripts/build/prerequisites.sh",
                 "chromium:chromium", "chromedriver:chromium-driver",
                 "certutil:libnss3-tools", "/usr/lib/python3/dist-packages/selenium:python3-selenium"], check=True)
 sys.dont_write_bytecode = True
@@ -243,7 +243,7 @@ def take_pictures(browser, bank, day, folder):
 
 
 def main():
-    parser = argparse.ArgumentParser(description="Tests the gateway's page. scripts/with-gateway.sh has to run it.")
+    parser = argparse.ArgumentParser(description="Tests the gateway's page. Tests/Harness/with-gateway.sh has to run it.")
     parser.add_argument("--pictures", metavar="FOLDER", help="take a light, a dark and a narrow picture instead")
     folder = parser.parse_args().pictures
     # The browser must end too if somebody ends this program.

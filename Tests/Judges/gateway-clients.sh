@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# Generates two clients from the specification of the gateway of scripts/with-gateway.sh, and uses them.
+# Generates two clients from the specification of the gateway of Tests/Harness/with-gateway.sh, and uses them.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-scripts/prerequisites.sh java:default-jre-headless
-PATH=$(scripts/python.sh):$PATH judges=$PWD/Tests/Judges
+scripts/build/prerequisites.sh java:default-jre-headless
+PATH=$(scripts/build/python.sh):$PATH judges=$PWD/Tests/Judges
 cd "$GATEWAY_WORK"
 curl -sSf -K "$SUANPAN_DIR/certificates/participant-3001.curl" -O "$GATEWAY_ADDRESS/v1/openapi.yaml"
 {

@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # Runs the commands of the gateway's guides as they are printed, and the Python examples.
-# Usage: scripts/with-gateway.sh Tests/Judges/gateway-examples.sh
+# Usage: Tests/Harness/with-gateway.sh Tests/Judges/gateway-examples.sh
 set -euo pipefail
 root=$(realpath "$(dirname "$0")/../..")
-python=$("$root/scripts/python.sh")/python
+python=$("$root/scripts/build/python.sh")/python
 files=$SUANPAN_DIR/certificates
 mkdir "$GATEWAY_WORK/examples"
 cd "$GATEWAY_WORK/examples"

@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# Lets schemathesis attack the gateway of scripts/with-gateway.sh, with the specification that the gateway serves. No
+# Lets schemathesis attack the gateway of Tests/Harness/with-gateway.sh, with the specification that the gateway serves. No
 # response may be a server error, or outside the specification. Arguments go to schemathesis.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-programs=$(scripts/python.sh)
+programs=$(scripts/build/python.sh)
 export SCHEMATHESIS_HOOKS=$PWD/Tests/Judges/gateway_hooks.py PYTHONDONTWRITEBYTECODE=1
 files=$SUANPAN_DIR/certificates
 caller=$files/participant-${GATEWAY_PARTICIPANTS%% *}

@@ -5,10 +5,10 @@ cd "$(dirname "$0")/../.."
 say() { printf '\n%(%T)T  %s\n' -1 "$*"; }
 
 say "The gateway's tests once more, with PostgreSQL as its store."
-scripts/with-postgres.sh scripts/swift.sh test Gateway,GatewayStore,Cluster \
+Tests/Harness/with-postgres.sh scripts/build/swift.sh test Gateway,GatewayStore,Cluster \
     --filter 'Gateway(Store)?Tests\.|/Gateway(Payment|Event|Reference)Tests\.swift'
 export SUANPAN_BINARY=$PWD/.build/release/suanpan
 for judge in gateway-schemathesis.sh gateway-examples.sh gateway-clients.sh gateway-browser.py; do
     say "Tests/Judges/$judge"
-    scripts/with-gateway.sh "Tests/Judges/$judge"
+    Tests/Harness/with-gateway.sh "Tests/Judges/$judge"
 done

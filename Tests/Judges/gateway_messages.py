@@ -1,4 +1,4 @@
-"""What the gateway's judges and benchmarks send. They run under scripts/with-gateway.sh."""
+"""What the gateway's judges and benchmarks send. They run under Tests/Harness/with-gateway.sh."""
 
 import os
 import ssl

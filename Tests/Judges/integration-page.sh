@@ -3,9 +3,9 @@
 # the `sh` blocks and the CI job's steps of one line. With SUANPAN_BINARY, the script uses that program and builds none.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-scripts/prerequisites.sh curl:curl
-[ -n "${SUANPAN_BINARY:-}" ] || scripts/build.sh
-python=$(scripts/python.sh)
+scripts/build/prerequisites.sh curl:curl
+[ -n "${SUANPAN_BINARY:-}" ] || scripts/build/build.sh
+python=$(scripts/build/python.sh)
 root=$PWD
 work=$(mktemp -d)
 mkdir "$work/bin"

@@ -274,8 +274,8 @@ def main():
         parser.error(f"there is no case {', '.join(sorted(unknown))}")
     if "SUANPAN_BINARY" not in os.environ:
         for product in ("suanpan", "example-bank", "example-payer"):
-            subprocess.run(["scripts/swift.sh", "build", "--product", product], check=True)
-    python = subprocess.check_output(["scripts/python.sh"], text=True).strip() + "/python"
+            subprocess.run(["scripts/build/swift.sh", "build", "--product", product], check=True)
+    python = subprocess.check_output(["scripts/build/python.sh"], text=True).strip() + "/python"
     RUNS.mkdir(parents=True, exist_ok=True)
     scenario = "integration"
     if options.traps_only:

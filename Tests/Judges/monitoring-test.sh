@@ -8,9 +8,9 @@
 # cluster, only a bug in Suanpan can cause them. So is HistoryForked: LostFileTests makes a real fork.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-scripts/prerequisites.sh promtool:prometheus openssl:openssl python3:python3 curl:curl
-scripts/duckdb.sh
-scripts/build.sh
+scripts/build/prerequisites.sh promtool:prometheus openssl:openssl python3:python3 curl:curl
+scripts/build/duckdb.sh
+scripts/build/build.sh
 suanpan=$PWD/.build/release/suanpan
 work=$PWD/.build/monitoring
 files=$work/files

@@ -13,8 +13,8 @@ if [ "$(id -u)" -ne 0 ] || ! unshare --mount true 2>/dev/null || ! losetup --fin
     echo "skipped: a power cut needs root and loop devices"
     exit 77
 fi
-scripts/prerequisites.sh python3:python3 ip:iproute2 pgrep:procps mkfs.ext4:e2fsprogs mkfs.xfs:xfsprogs
-[ -n "${SUANPAN_BINARY:-}" ] || scripts/build.sh
+scripts/build/prerequisites.sh python3:python3 ip:iproute2 pgrep:procps mkfs.ext4:e2fsprogs mkfs.xfs:xfsprogs
+[ -n "${SUANPAN_BINARY:-}" ] || scripts/build/build.sh
 SUANPAN_BINARY=$(realpath "${SUANPAN_BINARY:-.build/release/suanpan}")
 export SUANPAN_BINARY
 

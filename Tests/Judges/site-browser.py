@@ -12,7 +12,7 @@ import threading
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-subprocess.run([ROOT / "scripts/prerequisites.sh", "chromium:chromium", "chromedriver:chromium-driver",
+subprocess.run([ROOT / "scripts/build/prerequisites.sh", "chromium:chromium", "chromedriver:chromium-driver",
                 "/usr/lib/python3/dist-packages/selenium:python3-selenium"], check=True)
 sys.dont_write_bytecode = True
 
@@ -70,7 +70,7 @@ def all_comes_from_the_site(browser, site):
 
 
 def main():
-    subprocess.run([ROOT / "scripts/docs.sh"], check=True)
+    subprocess.run([ROOT / "scripts/docs/docs.sh"], check=True)
     site = serve()
     checks = [search_finds_a_page, http_api_shows_an_operation, swift_api_shows_doc_comments, all_comes_from_the_site]
     with start_browser("light") as browser:

@@ -2,8 +2,8 @@
 # Runs the risk rules on DuckDB and on Spark, and compares their alerts. Spark is large, so it has its own environment.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-scripts/prerequisites.sh python3:python3 java:default-jre-headless
-python3 -c 'import ensurepip' 2>/dev/null || scripts/prerequisites.sh /nonexistent:python3-venv
+scripts/build/prerequisites.sh python3:python3 java:default-jre-headless
+python3 -c 'import ensurepip' 2>/dev/null || scripts/build/prerequisites.sh /nonexistent:python3-venv
 environment=$PWD/.build/spark
 if ! cmp -s Tests/Judges/spark-requirements.txt "$environment/requirements.txt"; then
     python3 -m venv "$environment"
@@ -21,5 +21,5 @@ spark.sql.ui.explainMode simple
 spark.driver.extraJavaOptions -XX:TieredStopAtLevel=1 -XX:+UseSerialGC
 END
 export SPARK_CONF_DIR=$environment
-PATH=$environment/bin:$PATH SUANPAN_TEST_SPARK=1 exec scripts/swift.sh test Oversight --limit 1200 \
+PATH=$environment/bin:$PATH SUANPAN_TEST_SPARK=1 exec scripts/build/swift.sh test Oversight --limit 1200 \
     --filter sparkFindsTheSameAlerts

@@ -1,4 +1,4 @@
-// scripts/mutations.py adds this file to the simulator of its copy, which knows the version of version.toml.
+// scripts/check/mutations.py adds this file to the simulator of its copy, which knows the version of version.toml.
 
 import Glibc
 import SuanpanClearingModel

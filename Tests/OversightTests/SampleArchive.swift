@@ -8,7 +8,7 @@ import SuanpanWire
 import Testing
 
 extension Trait where Self == ConditionTrait {
-    static var needsDuckDB: Self { needs((try? DuckDB()) != nil, "needs DuckDB: run 'scripts/duckdb.sh'") }
+    static var needsDuckDB: Self { needs((try? DuckDB()) != nil, "needs DuckDB: run 'scripts/build/duckdb.sh'") }
 }
 
 extension PaymentNotification {

@@ -2,7 +2,7 @@ import Foundation
 import Synchronization
 import Testing
 
-/// The kind of build, which scripts/swift.sh names.
+/// The kind of build, which scripts/build/swift.sh names.
 private let build = ProcessInfo.processInfo.environment["SUANPAN_BUILD"]
 
 /// A run without a report means something only if the sanitizer is on, and if a report fails its process.

@@ -43,7 +43,7 @@ struct DocumentationTests {
         }
     }
 
-    @Test(arguments: ["Sources", "scripts", "Tests/Judges", "cluster"])
+    @Test(arguments: ["Sources", "scripts", "Tests/Harness", "Tests/Judges", "Tests/System", "cluster"])
     func everyPageThatTheCodeNamesExists(folder: String) throws {
         for path in try Self.files(in: folder) {
             // Folders and binary files are no text.

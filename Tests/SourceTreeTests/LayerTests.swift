@@ -42,8 +42,8 @@ struct LayerTests {
         #expect(
             difference.subtracting([
                 "Tests/CMutexAnnotations", "Tests/CPlainTestRun", "Tests/Consumer", "Tests/Fixtures", "Tests/Fuzzer",
-                "Tests/Golden", "Tests/Judges", "Tests/MissingLibraries", "Tests/Mutations", "Tests/NextVersion",
-                "Tests/Plans",
+                "Tests/Golden", "Tests/Harness", "Tests/Judges", "Tests/MissingLibraries", "Tests/Mutations",
+                "Tests/NextVersion", "Tests/Plans", "Tests/System",
             ]) == [])
     }
 

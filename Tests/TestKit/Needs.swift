@@ -18,7 +18,7 @@ extension Trait where Self == ConditionTrait {
     package static var needsZBar: Self { needs(program: "zbarimg", from: "zbar-tools") }
 
     package static func needs(_ isPresent: Bool, _ advice: Comment) -> Self {
-        // scripts/swift.sh sets this variable.
+        // scripts/build/swift.sh sets this variable.
         .enabled(if: isPresent || environment("SUANPAN_BUILD") != nil, advice)
     }
 

@@ -28,7 +28,7 @@ package struct DuckDB: Sendable {
         }
         guard let found = folders.map({ "\($0)/duckdb" }).first(where: Self.isProgram) else {
             throw Failure.configuration(
-                "no 'duckdb' on the PATH: run scripts/duckdb.sh in the source tree, or 'pip install duckdb-cli'")
+                "no 'duckdb' on the PATH: run scripts/build/duckdb.sh in the source tree, or 'pip install duckdb-cli'")
         }
         path = FilePath(FileManager.default.currentDirectoryPath).pushing(FilePath(found)).string
     }
