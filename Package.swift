@@ -122,7 +122,7 @@ let sources: [Target] = [
         "Faults", "Files", "SuanpanClient", "Text", "Wire", "Workspace", "ServiceLifecycle", "Subprocess",
         "SystemPackage"),
     library(
-        "Lab/Workload", imports: "CPlatform", "CPrefetch", "ClearingModel", "ClientCore", "CommandSupport",
+        "Lab/Workload", imports: "CPlatform", "CPrefetch", "ClearingModel", "ClientCore", "CommandSupport", "Faults",
         "SuanpanClient", "Text", "Wire", "DequeModule", "Histogram", "NIOCore", "NIOPosix"),
     library(
         "Lab/SimulatedBanks", imports: "ClearingModel", "ClientCore", "CommandSupport", "SuanpanClient", "TestAccounts",
@@ -233,7 +233,8 @@ let tests: [Target] = [
     test("TextTests", imports: "ClearingModel", "TestKit", "Text"),
     test("WireTests", imports: "CChecksum", "ClearingModel", "Wire"),
     test(
-        "WorkloadTests", imports: "ClearingModel", "ClientCore", "CommandSupport", "SimulatedBanks", "SuanpanClient",
+        "WorkloadTests", imports: "ClearingModel", "ClientCore", "CommandSupport", "Faults", "SimulatedBanks",
+        "SuanpanClient",
         "TLS", "TestKit", "Text", "ToolTestKit", "Wire", "Workload", "Workspace", "Histogram", "NIOCore", "NIOPosix"),
 ]
 
@@ -285,8 +286,8 @@ for target in package.targets where target.name == module("Audit") {
 if Context.environment["SUANPAN_BUILD"] == "fuzz" {
     package.targets.append(
         .executableTarget(
-            name: module("Fuzzer"), dependencies: ["GatewayModel", "Settlement"].map(dependency), path: "Tests/Fuzzer",
-            exclude: ["Seeds"], swiftSettings: [.unsafeFlags(["-parse-as-library"])]))
+            name: module("Fuzzer"), dependencies: ["EngineTestKit", "GatewayModel", "Settlement"].map(dependency),
+            path: "Tests/Fuzzer", exclude: ["Seeds"], swiftSettings: [.unsafeFlags(["-parse-as-library"])]))
 }
 
 // The annotations call ThreadSanitizer, so no other build can link them.

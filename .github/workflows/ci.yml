@@ -22,7 +22,7 @@ jobs:
         with:
           persist-credentials: false
       - id: list
-        run: echo "names=$(scripts/check/verify.sh --list | jq --raw-input --null-input -c '[inputs]')" >>"$GITHUB_OUTPUT"
+        run: echo "names=$(scripts/check/verify.sh --list | jq -Rnc '[inputs]')" >>"$GITHUB_OUTPUT"
 
   verify:
     needs: slices

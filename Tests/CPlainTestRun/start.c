@@ -1,4 +1,5 @@
-// Prepares a plain `swift test`, as scripts/build/swift.sh and scripts/check/run-tests.py prepare the tests under `make`.
+// Prepares a plain `swift test`, as scripts/build/swift.sh and scripts/check/run-tests.py prepare the tests under
+// `make`.
 //
 // Swift Testing would start all tests at once. Those that compute would then occupy every thread, while those that wait
 // for a reply ran towards their timeouts, and no test reported its result for many minutes. A package cannot choose the

@@ -114,7 +114,7 @@ final class ScriptedCluster {
             reply(connection, at: node) {
                 Hello(cluster: topology.cluster, side: .newcomer, name: "scripted").encode(request: 0, into: &$0)
             }
-        case .found:
+        case .bootstrap:
             let state = BootstrapReply(node: topology.nodes[node].id, state: .empty, bootstrapID: 0)
             reply(connection, at: node) { state.encode(request: header.request, into: &$0) }
         case .cluster:

@@ -25,7 +25,9 @@ struct HelpTests {
         #expect(uses == readme.matches(of: /\n## (.+)/).prefix(4).map(\.1))
     }
 
-    @Test(arguments: ["Sources", "cluster", "scripts", "docs", "README.md", "Tests/Harness", "Tests/Judges", "Tests/System"])
+    @Test(arguments: [
+        "Sources", "cluster", "scripts", "docs", "README.md", "Tests/Harness", "Tests/Judges", "Tests/System",
+    ])
     func everyAdviceNamesACommandThatExists(folder: String) throws {
         let path = "\(CommandHelp.repository)/\(folder)"
         let files = [path] + (FileManager.default.subpaths(atPath: path) ?? []).map { "\(path)/\($0)" }

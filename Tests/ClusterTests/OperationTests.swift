@@ -51,16 +51,16 @@ extension RealProcesses {
         nodes.append(try start(3))
         try cluster.mustRun(["cluster", "init"])
         try eventually("a link") { nodes.contains { $0.error.contains("event=peer_connected") } }
-        #expect(try cluster.run("cluster", "init").failure == .alreadyFounded)
+        #expect(try cluster.run("cluster", "init").failure == .alreadyBootstrapped)
         // The nodes know it too.
         try cluster.put("cluster.json", beforeInit)
-        #expect(try cluster.run("cluster", "init").failure == .alreadyFounded)
+        #expect(try cluster.run("cluster", "init").failure == .alreadyBootstrapped)
 
         try stop(nodes)
         for node in 1...3 { try FileManager.default.removeItem(atPath: "\(cluster.path)/node-\(node)/data") }
         try expectRefusal("no node has its data any more", code: 78, "up", "--detach")
         nodes = try [1, 2, 3].map(start)
-        #expect(try cluster.run("cluster", "init").failure == .alreadyFounded)
+        #expect(try cluster.run("cluster", "init").failure == .alreadyBootstrapped)
         try stop(nodes)
         for node in 1...3 { #expect(cluster.text("node-\(node)/data/identity").isEmpty) }
     }

@@ -96,6 +96,8 @@ package final class EngineCluster {
     private var pipes: [[NodeID]: SlowPipe] = [:]
     /// Breaks the connection to a node once that many bytes have come to it since a peer began to send it a snapshot.
     package var breaks: (to: NodeID, after: Int)?
+    /// Gets all bytes that a node sends to another one. Each call has whole frames.
+    package var overhear: ([UInt8]) -> Void = { _ in }
     /// Changes the configuration of every engine before it starts.
     package var configure: (inout EngineConfiguration) -> Void
     private let watch: (Event, MonotonicTime) -> Void
@@ -390,6 +392,7 @@ package final class EngineCluster {
         guard let (other, _) = machine.links.first(where: { $0.value == id }),
             let far = self.machine(other).links[machine.node]
         else { return }
+        overhear(bytes)
         if silent.contains([other, machine.node].sorted()) { return }
         if case let way = [machine.node, other], paces[way] != nil || pipes[way] != nil {
             return pipes[way, default: SlowPipe()].unsent += bytes

@@ -35,6 +35,25 @@ struct MeterTests {
         #expect(Set(silent).isSubset(of: rare))
     }
 
+    @Test("count a payment once, however often it is sent, and even if its sender has gone")
+    func retries() throws {
+        let scenario = try Scenario(nodes: 1, shards: 1)
+        let paid = try scenario.pay(1...3)
+        let unseen = scenario.payment(4, from: 0, to: 1)
+        scenario.submit(unseen)
+        scenario.cluster.machines[0].holdsDisk = true
+        scenario.cluster.settle()
+        scenario.cluster.close(scenario.client)
+        scenario.cluster.machines[0].holdsDisk = false
+        scenario.cluster.run(milliseconds: 50)
+        scenario.expectKnown(paid + paid)
+        #expect(scenario.decide(unseen)?.status == .duplicate)
+        #expect(scenario.decide(scenario.payment(1, from: 0, to: 1, amount: 7))?.status == .idConflict)
+        let samples = try samples(of: 1, in: scenario.cluster)
+        #expect(samples.contains(#"suanpan_decisions_total{outcome="accepted"} 4"#))
+        #expect(samples.contains(#"suanpan_submit_statuses_total{status="duplicate"} 7"#))
+    }
+
     @Test("follow a replica that moves")
     func move() throws {
         let scenario = try Scenario(nodes: 3, shards: 1)

@@ -29,7 +29,6 @@ struct RateCurveTests {
 
     @Test(arguments: [
         ("{rate: 1,500, for: 1s}", "without a comma"), ("{rate: 1000:5s,2000:5s}", "in quotes"),
-        ("{rate: 100, from: 10, for: 9s}", "give the rate steps"), ("{rate: 100, until: 6s, for: 9s}", "steps"),
         ("{largest-debtor: 0.6, for: 1s}", "as in 60%"),
     ])
     func aScenarioSaysHowToWriteItsLoad(load: String, says: String) {

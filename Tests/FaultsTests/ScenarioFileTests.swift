@@ -120,7 +120,7 @@ struct ScenarioFileTests {
             """)
         var load = Scenario.mainPath.load
         (load.rate, load.largestDebtor, load.warmUp, load.seconds, load.payments) = (nil, 0.605, 2, 20, 5_000)
-        (load.credits, load.authorise, load.batch, load.connections) = ("across", "always", 64, 32)
+        (load.credits, load.authorise, load.batch, load.connections) = (.across, .always, 64, 32)
         (load.inFlight, load.perConnection, load.perShard, load.seed) = (2_048, 1, 4, 9)
         #expect(scenario.load == load)
         #expect(scenario.banks == .instant && scenario.subscribers == .unread(10) && scenario.windows == 2)
@@ -138,7 +138,7 @@ struct ScenarioFileTests {
 
     @Test func theMainPathIsTheDefault() throws {
         let usual = try read("version: 1\nname: a\ncluster: {}\nfaults: []\n")
-        #expect(usual.load.mix == "clearing" && usual.load.rate == 5_000 && usual.banks == .usual)
+        #expect(usual.load.mix == .clearing && usual.load.rate == 5_000 && usual.banks == .usual)
         #expect(usual.subscribers == .bureaus(2) && usual.windows == 2)
         let plain = try read(
             "version: 1\nname: a\ncluster: {}\nload: {mix: transfers, for: 1s}\nsubscribers: none\nwindows: never\n")
@@ -322,13 +322,10 @@ struct ScenarioFileTests {
         #expect(try overload.load.isOverload && read(overload.yaml) == overload)
     }
 
-    @Test func theSpellingOfEarlierBuildsIsRead() throws {
-        let old = "cluster: {sites: 3x1}\nload: {warmUp: 1s}\nfaults: [{at: 5s, powerOff: 1}]"
-        let new = "cluster: {cities: 3}\nload: {warm-up: 1s}\nfaults: [{at: 5s, power-off: 1}]"
-        #expect(try read("version: 1\nname: a\n" + old) == read("version: 1\nname: a\n" + new))
-    }
-
     private static let wrongTops = [
+        ("name: a\nload: {▸warmUp: 1s}\nfaults: []", "unknown key 'warmUp'", "did you mean 'warm-up'?"),
+        ("name: a\ncluster: {▸sites: 3}\nfaults: []", "unknown key 'sites'", "cities"),
+        ("name: a\nfaults: [{at: 5s, ▸powerOff: 1}]", "no fault 'powerOff'", "did you mean 'power-off'?"),
         ("name: a\nload: {rate: ▸1001%}\nfaults: []", "rate is '1001%'", "1%"),
         ("name: a\nexpect: {availability: ▸0.99}\nfaults: []", "availability is '0.99'", "99.9%"),
         ("name: a\nfaults: [{at: 5s, kill: 1, for: 1s, times: ▸3}]", "go together", "every: 3s"),

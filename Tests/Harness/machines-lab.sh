@@ -1,6 +1,6 @@
 # shellcheck shell=bash
-# Machines with a real systemd and sshd, and a Docker engine, within one computer. Tests/System/machines-test.sh reads this
-# file. The lab has namespaces and cgroups of its own and no route out, and ends with the script.
+# Machines with a real systemd and sshd, and a Docker engine, within one computer. Tests/System/machines-test.sh reads
+# this file. The lab has namespaces and cgroups of its own and no route out, and ends with the script.
 debian=$PWD/.build/machines/debian
 controllers=(cpu cpuacct cpuset memory devices freezer blkio pids)
 

@@ -2,7 +2,7 @@
 """Uses the console in a real Chromium, as a person would: tests it, or takes a picture of it.
 
 The language of this project is Swift. This file is the exception, because it drives a browser with Selenium. It runs
-with the system's Python, which has Debian's packages. Tests/Harness/with-console.sh runs it, and starts all that it needs.
+with the system's Python, which has Debian's packages. Tests/Harness/with-console.sh starts it and all that it needs.
 
 The picture of the console also needs the Debian packages pngquant and fonts-inter:
 
@@ -296,7 +296,7 @@ def take_picture(browser, address, file):
 
 
 def main():
-    parser = argparse.ArgumentParser(description="Tests the console. Tests/Harness/with-console.sh has to run this program.")
+    parser = argparse.ArgumentParser(description="Tests the console. Run it with Tests/Harness/with-console.sh.")
     parser.add_argument("--picture", metavar="FILE", help="take a picture of the console instead")
     parser.add_argument("--width", type=int, default=1440)
     parser.add_argument("--rate", default="10000", help="the load in the picture, in TPS")

@@ -243,7 +243,7 @@ def take_pictures(browser, bank, day, folder):
 
 
 def main():
-    parser = argparse.ArgumentParser(description="Tests the gateway's page. Tests/Harness/with-gateway.sh has to run it.")
+    parser = argparse.ArgumentParser(description="Tests the gateway's page, under Tests/Harness/with-gateway.sh.")
     parser.add_argument("--pictures", metavar="FOLDER", help="take a light, a dark and a narrow picture instead")
     folder = parser.parse_args().pictures
     # The browser must end too if somebody ends this program.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Lets schemathesis attack the gateway of Tests/Harness/with-gateway.sh, with the specification that the gateway serves. No
-# response may be a server error, or outside the specification. Arguments go to schemathesis.
+# Lets schemathesis attack the gateway of Tests/Harness/with-gateway.sh, with the specification that the gateway serves.
+# No response may be a server error, or outside the specification. Arguments go to schemathesis.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 programs=$(scripts/build/python.sh)

@@ -152,7 +152,7 @@ class Bank:
         files = CLUSTER / "certificates"
         tls = ssl.create_default_context(cafile=files / "ca.pem")
         tls.load_cert_chain(files / f"participant-{participant}.pem", files / f"participant-{participant}.key")
-        port = json.loads((CLUSTER / "cluster.json").read_text())["gatewayPorts"][0]["port"]
+        port = json.loads((CLUSTER / "cluster.json").read_text())["gateways"][0]["port"]
         self.connection = http.client.HTTPSConnection("localhost", port, context=tls, timeout=TIMEOUT)
 
     def call(self, method, path, body=None):

@@ -77,19 +77,10 @@ struct GatewayFilesTests {
         #expect(throws: TLSError.self) { try certificates.credentials("gateway-server").check() }
     }
 
-    @Test func anOlderWorkspaceGetsOneAccountKey() async throws {
+    @Test func aLostAccountKeyIsNotMadeAgain() throws {
         try FileManager.default.removeItem(atPath: certificates.accountKey)
-        let workspace = workspace
-        let keys = try await withThrowingTaskGroup { group in
-            for _ in 0..<8 { group.addTask { try await onThread { try workspace.accountKey().text } } }
-            return try await group.reduce(into: Set<String>()) { $0.insert($1) }
-        }
-        #expect(keys == [FileStore.read(certificates.accountKey)])
-        // A gateway's own machine must not make a second one.
-        for path in [certificates.accountKey, certificates.key("ca")] {
-            try FileManager.default.removeItem(atPath: path)
-        }
         #expect(throws: Failure.self) { try workspace.accountKey() }
+        #expect(!FileStore.exists(certificates.accountKey))
     }
 
     @Test func aBrokenFileKeepsItsParticipants() throws {

@@ -17,7 +17,7 @@ final class StandInCluster: Sendable {
 
     static func new(banksAuthorise: Bool = false) throws -> NewCluster {
         try NewCluster(
-            plan: TopologyPlan(nodes: 3, shards: 2, replicas: 3, sites: "3x1"), allowFaults: true, participants: 30,
+            plan: TopologyPlan(nodes: 3, shards: 2, replicas: 3, cities: "3x1"), allowFaults: true, participants: 30,
             banksAuthorise: banksAuthorise)
     }
 

@@ -25,12 +25,8 @@ struct TargetTests {
         }
     }
 
-    @Test func aStoredFaultKeepsItsKeys() {
-        #expect(JSON.text(Fault.powerOff(.city("Wuhan"))).hasPrefix(#"{"powerOff":{"_0":{"site":{"_0":"Wuhan"}}}}"#))
-    }
-
     @Test func places() throws {
-        let topology = try TopologyPlan(nodes: 6, shards: 2, replicas: 3, sites: "3x2")
+        let topology = try TopologyPlan(nodes: 6, shards: 2, replicas: 3, cities: "3x2")
             .complete(cluster: ClusterID(high: 1, low: 1), base: 7_400)
         let status = ClusterStatus.of(topology, processes: [:], replies: [:])
         func nodes(_ text: String) throws -> [UInt32] {

@@ -41,7 +41,7 @@ struct TopologyFileTests {
     }
 
     @Test func whatIsWrittenIsReadBack() throws {
-        var plan = try TopologyPlan(nodes: 6, shards: 12, replicas: 3, sites: "3x2", retainedDays: 5)
+        var plan = try TopologyPlan(nodes: 6, shards: 12, replicas: 3, cities: "3x2", retainedDays: 5)
         plan.nodes[1].city = "Xi'an \"west\": 2"
         plan.distances = [CityDistance(from: plan.nodes[1].city, to: "Shanghai", milliseconds: 12)]
         plan.calendar = ClearingCalendar(zoneOffsetMinutes: -300, nextDayOpens: 1_385, previousDayCloses: 61)
@@ -86,7 +86,7 @@ struct TopologyFileTests {
     }
 
     @Test func generatedSitesAreSpread() throws {
-        let plan = try TopologyPlan(nodes: 6, shards: 12, replicas: 3, sites: "3x2")
+        let plan = try TopologyPlan(nodes: 6, shards: 12, replicas: 3, cities: "3x2")
         #expect(
             plan.sites.map(\.dataCentre) == [
                 "Beijing-A", "Beijing-B", "Shanghai-A", "Shanghai-B", "Shenzhen-A", "Shenzhen-B",
@@ -98,14 +98,14 @@ struct TopologyFileTests {
         let leaders = topology.placements.dropFirst().map(\.preferredLeader)
         for node in topology.nodes { #expect(leaders.filter { $0 == node.id }.count == 2) }
         // Two nodes in one data centre stand beside each other.
-        let eight = try TopologyPlan(nodes: 8, shards: 1, replicas: 3, sites: "3x2")
+        let eight = try TopologyPlan(nodes: 8, shards: 1, replicas: 3, cities: "3x2")
             .complete(cluster: ClusterID(high: 1, low: 1), base: 7_400)
         #expect(eight.nodes.map(\.address).prefix(3) == ["127.77.1.1", "127.77.1.2", "127.77.2.1"])
     }
 
     @Test func aDataCentreThatStopsPaymentsIsToldInWords() throws {
-        func warning(_ nodes: Int, _ replicas: Int, _ sites: String? = nil) throws -> String? {
-            let plan = try TopologyPlan(nodes: nodes, shards: 4, replicas: replicas, sites: sites)
+        func warning(_ nodes: Int, _ replicas: Int, _ cities: String? = nil) throws -> String? {
+            let plan = try TopologyPlan(nodes: nodes, shards: 4, replicas: replicas, cities: cities)
             return try NewCluster(plan: plan, participants: 0).topology().warning
         }
         #expect(try warning(3, 3, "1x1")?.hasPrefix("3 nodes in one data centre: ") == true)
@@ -114,6 +114,21 @@ struct TopologyFileTests {
         for nodes in 3...9 { #expect(try warning(nodes, 3) == nil, "\(nodes) nodes") }
         #expect(try warning(5, 5) == nil)
         for nodes in 1...2 { #expect(try warning(nodes, 1) == nil, "\(nodes) nodes") }
+    }
+
+    @Test(arguments: [
+        (3, 3, nil, "the failure of 1 of its 3 nodes, or of 1 city."),
+        (5, 3, nil, "1 of its 5 nodes, or of 1 city. A new cluster with 5 replicas would survive that of 2 nodes."),
+        (5, 5, nil, "the failure of 2 of its 5 nodes, or of 1 city."),
+        (5, 5, "5x1", "the failure of 2 of its 5 nodes, or of 2 cities."),
+        (3, 3, "1x3", "the failure of 1 of its 3 nodes, or of 1 data centre."),
+        (4, 3, "2x1", "the failure of 1 of its 4 nodes."),
+        (2, 1, nil, "no failure of a node."),
+    ])
+    func theSurvivedFailuresAreTold(nodes: Int, replicas: Int, cities: String?, ending: String) throws {
+        let plan = try TopologyPlan(nodes: nodes, shards: 4, replicas: replicas, cities: cities)
+        let text = try NewCluster(plan: plan, participants: 0).topology().survival
+        #expect(text.split(separator: "\n").joined(separator: " ").hasSuffix(ending), "\(text)")
     }
 
     @Test func portsThatTheUserChooses() throws {
@@ -159,11 +174,11 @@ struct TopologyFileTests {
     }
 
     @Test func flagsThatCannotBe() throws {
-        for (nodes, replicas, sites) in [
+        for (nodes, replicas, cities) in [
             (4, 3, "3x2"), (3, 2, "3x1"), (3, 5, "3x1"), (6, 3, "3x"), (6, 3, "0x2"), (6, 3, "3x"), (6, 3, "3x2x1"),
         ] {
-            expectFailure(.usage, "\(nodes) \(replicas) \(sites)") {
-                try TopologyPlan(nodes: nodes, shards: 1, replicas: replicas, sites: sites)
+            expectFailure(.usage, "\(nodes) \(replicas) \(cities)") {
+                try TopologyPlan(nodes: nodes, shards: 1, replicas: replicas, cities: cities)
             }
         }
         for days in [0, 31] {

@@ -48,9 +48,9 @@ struct WorkspaceTests {
         #expect(file.certificate == workspace.certificates.certificate("node-2"))
         #expect(file.allowFaults)
         #expect(state.bootstrap == .pending && FileStore.names(file.data) == [])
-        // The released key, which the Helm chart and the playbook read too.
+        // The Helm chart and the playbook read this key too.
         let keys = try JSONSerialization.jsonObject(with: JSONEncoder().encode(state)) as? [String: Any]
-        #expect(keys?["founding"] as? String == "pending")
+        #expect(keys?["bootstrap"] as? String == "pending")
         // A second one in the same place is refused.
         await #expect(throws: Failure.self) { try await create() }
         // A killed command and simulated banks have left these files.
@@ -58,6 +58,20 @@ struct WorkspaceTests {
         temporary.write("cluster/agreements.csv", "")
         try await workspace.purge()
         #expect(!FileManager.default.fileExists(atPath: workspace.root))
+    }
+
+    /// A default in place of the missing stage could let a cluster be bootstrapped twice.
+    @Test(arguments: [("version", "has version 99"), ("bootstrap", "is damaged")])
+    func aStateOfAnotherFormIsRefusedAndKept(key: String, says: String) async throws {
+        try await create()
+        let written = try JSONSerialization.jsonObject(with: JSONEncoder().encode(workspace.state()))
+        var fields = try #require(written as? [String: Any])
+        fields[key] = key == "version" ? 99 : nil
+        let text = String(decoding: try JSONSerialization.data(withJSONObject: fields), as: UTF8.self)
+        temporary.write("cluster/cluster.json", text)
+        #expect(#expect(throws: Failure.self) { try workspace.state() }?.message.contains(says) == true)
+        await #expect(throws: Failure.self) { try await create() }
+        #expect(FileStore.read(workspace.stateFile) == text)
     }
 
     @Test func aNewClusterDoesNotTakeOldBooks() async throws {

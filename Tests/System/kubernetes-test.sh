@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Installs the chart, disturbs it under load, and looks for every payment in the nodes' logs, in the backup and in the
-# exporter's archive. It starts a Kubernetes of its own, with the image that scripts/release/image.sh makes of the release.
-# With the argument REGISTRY/suanpan:TAG it uses that image on the Kubernetes of KUBECONFIG, which needs three zones.
-# There it makes a namespace, and cordons the machines of two zones for a minute.
+# exporter's archive. It starts a Kubernetes of its own, with the image that scripts/release/image.sh makes of the
+# release. With the argument REGISTRY/suanpan:TAG it uses that image on the Kubernetes of KUBECONFIG, which needs three
+# zones. There it makes a namespace, and cordons the machines of two zones for a minute.
 # shellcheck disable=SC2016
 set -euo pipefail
 shopt -s inherit_errexit

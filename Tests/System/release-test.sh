@@ -17,7 +17,8 @@ done
 dist=$PWD/.build/dist
 [ -e "$dist/SHA256SUMS" ] || fail "there is no release: run 'make release'"
 (cd "$dist" && sha256sum --check --strict SHA256SUMS)
-scripts/build/prerequisites.sh mmdebstrap:mmdebstrap ip:iproute2 unshare:util-linux lintian:lintian mandoc:mandoc zstd:zstd
+scripts/build/prerequisites.sh mmdebstrap:mmdebstrap ip:iproute2 unshare:util-linux lintian:lintian \
+    mandoc:mandoc zstd:zstd
 
 umask 022
 # Not in /tmp, which may be in memory: the demo writes gigabytes.

@@ -80,7 +80,7 @@ struct ClientMessageTests {
         first.topology.retainedDays = Samples.map.topology.retainedDays
         #expect(TopologyDigest(first) == TopologyDigest(Samples.map))
         first.bootstrapID += 1
-        #expect(TopologyDigest(first).difference(from: TopologyDigest(Samples.map)) == "'founding'")
+        #expect(TopologyDigest(first).difference(from: TopologyDigest(Samples.map)) == "'bootstrapID'")
         let file = TopologyDigest(Samples.map.topology)
         #expect(file.difference(from: TopologyDigest(first), in: TopologyDigest.Key.routing) == nil)
     }
@@ -96,7 +96,8 @@ struct ClientMessageTests {
             }
             #expect(throws: WireError.self) { try Self.decode(M.self, whole + [0]) }
         }
-        // A map cut at each of its 16 thousand bytes would take long and show nothing new. A node's texts fill their frames.
+        // A map cut at each of its 16 thousand bytes would take long and show nothing new. A node's texts fill their
+        // frames.
         for message in Samples.all
         where Self.body(message).count < 1_000 && !(message is NodeReply || message is NodeRequest) { check(message) }
     }

@@ -27,8 +27,8 @@ struct NodeStatusTests {
         #expect(try readBack(quick) == quick)
     }
 
-    @Test("is also read from an older program, which does not report this")
-    func older() throws {
+    @Test("leaves out the times that the node has not measured")
+    func unmeasured() throws {
         let text = String(decoding: try JSONEncoder().encode(status), as: UTF8.self)
         #expect(!text.contains("speed") && !text.contains("failoverMs"))
         #expect(try readBack(status) == status)

@@ -1,6 +1,7 @@
 import Glibc
 import NIOCore
 import SuanpanClearingModel
+import SuanpanFaults
 import SuanpanTestKit
 import SuanpanText
 import SuanpanWorkload
@@ -24,7 +25,7 @@ struct AuthorisationTests {
                 let payment = generator.instruction
                 let isAuthorised =
                     switch authorisations {
-                    case .mixed: mix == .clearing && payment.kind != .payout
+                    case .mix: mix == .clearing && payment.kind != .payout
                     case .always: true
                     case .none: false
                     }

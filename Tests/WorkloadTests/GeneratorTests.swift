@@ -1,4 +1,5 @@
 import SuanpanClearingModel
+import SuanpanFaults
 import SuanpanSimulatedBanks
 import SuanpanWorkload
 import Testing
@@ -10,7 +11,7 @@ struct GeneratorTests {
 
     static func generator(
         _ identities: [[ParticipantID]] = everybody, mix: LoadMix = .transfers,
-        authorisations: LoadAuthorisations = .mixed,
+        authorisations: LoadAuthorisations = .mix,
         seed: UInt64 = 1
     ) throws -> PaymentGenerator {
         try #require(
@@ -115,7 +116,7 @@ struct GeneratorTests {
 
     @Test("where nothing can cross, nothing is drawn")
     func noCredits() throws {
-        for (credits, possible) in [(LoadCredits.inside, true), (.across, false), (.mixed, true)] {
+        for (credits, possible) in [(LoadCredits.inside, true), (.across, false), (.mix, true)] {
             let generator = try #require(
                 PaymentGenerator(
                     population: Self.population, identities: Self.everybody, mix: .transfers, credits: credits,
@@ -169,7 +170,7 @@ struct GeneratorTests {
 
     @Test("banks can tell the payments of a load, and decline no others by chance")
     func chanceIsForTheLoad() throws {
-        var generator = try Self.generator(mix: .transfers, authorisations: .none)
+        var generator = try Self.generator(mix: .transfers, authorisations: .never)
         var banks = BankBehaviour()
         banks.declines = [.init(.accountBlocked, share: 1)]
         banks.declinesOnlyLoad = true
@@ -187,7 +188,7 @@ struct GeneratorTests {
     /// The banks decline 4% of the requests.
     @Test(
         "the clearing mix has queries, duplicates and invalid payments in proportion",
-        arguments: [(LoadAuthorisations.mixed, 1_300...1_700), (LoadAuthorisations.none, 4_200...4_800)])
+        arguments: [(LoadAuthorisations.mix, 1_300...1_700), (LoadAuthorisations.never, 4_200...4_800)])
     func clearing(authorisations: LoadAuthorisations, invalid: ClosedRange<Int>) throws {
         var generator = try Self.generator(mix: .clearing, authorisations: authorisations)
         var (queries, duplicates, declines) = (0, 0, 0)
@@ -212,7 +213,7 @@ struct GeneratorTests {
     @Test(arguments: [LoadMix.transfers, .clearing], [0.1, 0.6, 0.83])
     func theLargestDebtorPaysItsShareOfAllPayments(mix: LoadMix, share: Double) throws {
         var population = Self.population
-        try population.setLargestDebtor(share, mix: mix, credits: .mixed, authorisations: .mixed)
+        try population.setLargestDebtor(share, mix: mix, credits: .mix, authorisations: .mix)
         var generator = try #require(
             PaymentGenerator(
                 population: population, identities: Self.everybody, mix: mix, seed: 1, day: BusinessDay(20_000),
@@ -229,11 +230,11 @@ struct GeneratorTests {
         #expect(population.participants == Self.population.participants, "no cap changes")
     }
 
-    @Test(arguments: [(0.85, LoadCredits.mixed, "9% to 83%"), (0.05, .mixed, "9% to 83%"), (0.6, .across, "alone")])
+    @Test(arguments: [(0.85, LoadCredits.mix, "9% to 83%"), (0.05, .mix, "9% to 83%"), (0.6, .across, "alone")])
     func aShareThatTheMixCannotReachIsRefused(share: Double, credits: LoadCredits, says: String) {
         var population = Self.population
         let error = #expect(throws: (any Error).self) {
-            try population.setLargestDebtor(share, mix: .clearing, credits: credits, authorisations: .mixed)
+            try population.setLargestDebtor(share, mix: .clearing, credits: credits, authorisations: .mix)
         }
         #expect("\(error as Any)".contains(says))
     }

@@ -42,6 +42,8 @@
         missing: "{{ topology.nodes | map(attribute='id') | difference(listed) }}"
         dropped: "{{ listed | intersect(record.dropped) }}"
       loop:
+        - holds: "{{ record.bootstrap is defined }}"
+          otherwise: The workspace's cluster.json lacks the key 'bootstrap'. Use the playbook that was made with it.
         - holds: "{{ not missing }}"
           otherwise: The inventory lacks the nodes {{ missing }}. Add them. To skip a machine, use --limit.
         - holds: "{{ not dropped }}"
@@ -186,7 +188,7 @@
         # Nodes that wait for the bootstrap never become healthy, and serve nobody.
         peers: >-
           {{ everywhere | selectattr('kind', 'eq', 'node')
-             if record.founding == 'done' or 'healthy_nodes' in groups else [] }}
+             if record.bootstrap == 'done' or 'healthy_nodes' in groups else [] }}
 
 - name: Bootstrap the cluster, and start its clients
   hosts: nodes:gateways:backups:exporters
@@ -203,10 +205,10 @@
       when: suanpan_init | default(false) | bool
       register: init
       changed_when: init.rc == 0
-      failed_when: init.rc != 0 and '[alreadyFounded]' not in init.stderr
+      failed_when: init.rc != 0 and '[alreadyBootstrapped]' not in init.stderr
 
     - name: Leave a cluster waiting that is not bootstrapped
-      when: init is skipped and record.founding != 'done'
+      when: init is skipped and record.bootstrap != 'done'
       block:
         - name: Say so
           run_once: true
@@ -247,7 +249,7 @@
   become: true
   tasks:
     - name: Update the clients of a bootstrapped cluster
-      when: init is not skipped or record.founding == 'done'
+      when: init is not skipped or record.bootstrap == 'done'
       vars:
         chosen: "{{ services | rejectattr('kind', 'eq', 'node') }}"
       block:

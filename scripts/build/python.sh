@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Prints the folder with the programs of a Python environment that has scripts/build/requirements.txt. Makes it if necessary.
+# Prints the folder with the programs of a Python environment that has scripts/build/requirements.txt. Makes it if
+# necessary.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 scripts/build/prerequisites.sh python3:python3

@@ -7,10 +7,10 @@
 #
 # An option before the command chooses the kind of build. Each kind has a folder of its own.
 #
-#   none     .build/release       optimises all but the cold libraries of Package.swift and of scripts/build/quick-swiftc.sh
+#   none     .build/release       optimises all but the cold libraries of Package.swift and of quick-swiftc.sh
 #   --debug  .build/check/debug   optimises nothing, and compiles only the files that an edit affects
 #   --full   .build/full/release  optimises everything, and has debug information: for `make release` and for profiles
-#   --fuzz   .build/fuzz/debug    for scripts/check/fuzz.sh. A debug build checks the bounds of unsafe buffers
+#   --fuzz   .build/fuzz/release  has libFuzzer. It is optimised, but unsafe buffers check their bounds
 #   --asan   .build/asan/release  has AddressSanitizer. It is optimised, or the random histories would take too long
 #   --tsan   .build/tsan/debug    has ThreadSanitizer
 set -euo pipefail
@@ -20,7 +20,7 @@ fail() { echo "$*" | fold --spaces >&2; exit 64; }
 case ${1:-} in
     --debug) SUANPAN_BUILD=debug scratch=.build/check configuration=debug information=none && shift ;;
     --full) SUANPAN_BUILD=full scratch=.build/full configuration=release information=dwarf && shift ;;
-    --fuzz) SUANPAN_BUILD=fuzz scratch=.build/fuzz configuration=debug information=none && shift ;;
+    --fuzz) SUANPAN_BUILD=fuzz scratch=.build/fuzz configuration=release information=none && shift ;;
     --asan) SUANPAN_BUILD=asan scratch=.build/asan configuration=release information=dwarf && shift ;;
     --tsan) SUANPAN_BUILD=tsan scratch=.build/tsan configuration=debug information=dwarf && shift ;;
     *) SUANPAN_BUILD=quick scratch=.build configuration=release information=none ;;
@@ -51,6 +51,8 @@ build() {
             # as in a debug build. The default linker would print 150 warnings about the sanitizer's symbols.
             command+=(--sanitize address -Xswiftc -assert-config -Xswiftc Debug -Xswiftc -use-ld=lld)
             ;;
+        # The fuzzer calls decoders that are internal to their modules.
+        fuzz) command+=(--sanitize fuzzer -Xswiftc -assert-config -Xswiftc Debug -Xswiftc -enable-testing) ;;
         tsan) command+=(--sanitize thread) ;;
     esac
     "${command[@]}" -debug-info-format "$information" "$@"

@@ -47,7 +47,8 @@ run_slice() {
         sanitizers)
             step AddressSanitizer scripts/build/swift.sh --asan test Sanitizer,Wire,Ledger,LogStore,TLS,Client,Workload
             # The client's random faults run on one thread, so they have no races. They would take many minutes here.
-            step ThreadSanitizer scripts/build/swift.sh --tsan test Sanitizer,Node,Client,Workload --skip RandomFaultTests
+            step ThreadSanitizer scripts/build/swift.sh --tsan test Sanitizer,Node,Client,Workload \
+                --skip RandomFaultTests
             ;;
         nodes) step 'real nodes and their operation' processes --skip "$essential|$timed|$examples|$payments" ;;
         payments) step 'products on real clusters' processes --filter "$payments" --skip "$timed" ;;

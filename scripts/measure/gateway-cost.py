@@ -1,12 +1,11 @@
 #!/usr/bin/env python3
 """Measures the gateway's CPU time for an accepted payment, until both its events are stored.
 
-  Tests/Harness/with-gateway.sh scripts/measure/gateway-cost.py                     single requests
-  Tests/Harness/with-gateway.sh scripts/measure/gateway-cost.py --items 500 --bank  in bulk, to a bank that approves over HTTPS
+  Tests/Harness/with-gateway.sh scripts/measure/gateway-cost.py [--items 500] [--bank]
 
-Payer and bank are this one Python process, and parse each response. With one item in a request, they use only routes
-that every release has, so SUANPAN_BINARY may name an old program. Under Tests/Harness/with-postgres.sh, the message store is
-that server. The script fails if a payment is not accepted. It never fails because something was slow.
+Payments go singly, or with --items in bulk. With --bank, a bank approves them over HTTPS. Payer and bank are this one
+Python process, and parse each response. SUANPAN_BINARY may name another build. Under Tests/Harness/with-postgres.sh,
+the message store is that server. The script fails if a payment is not accepted, and never because something was slow.
 """
 
 import argparse

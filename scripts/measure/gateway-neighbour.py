@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
 """Measures how long a bank's payments take while another member floods one route of the gateway, for each route.
 
-Usage: Tests/Harness/with-gateway.sh scripts/measure/gateway-neighbour.py [WORD...]    only the floods with one of these words
+Usage: Tests/Harness/with-gateway.sh scripts/measure/gateway-neighbour.py [WORD...]
 
+With words, it runs only the floods whose names have one of them.
 It fails if a payment of the bank is not accepted. It never fails because something was slow.
 """
 

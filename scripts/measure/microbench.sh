@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Counts what a payment costs in each step of its path, and on the whole path: instructions with Valgrind's callgrind,
-# and the bytes of memcpy and memmove with its DHAT. Compares the numbers with the budgets in scripts/measure/microbench.txt.
-# The numbers differ by only one or two per cent between two runs; times would differ much more.
+# and the bytes of memcpy and memmove with its DHAT. Compares the numbers with the budgets in
+# scripts/measure/microbench.txt. The numbers differ by only one or two per cent between two runs; times would differ
+# much more.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 scripts/build/prerequisites.sh valgrind:valgrind

@@ -33,7 +33,7 @@ mkdir -p "$work"
 score() {
     local archive=$work/$1
     DATA=$2 HONEST=$work/honest duckdb -no-init -csv -nullvalue '' -cmd "SET VARIABLE data = getenv('DATA');
-        SET VARIABLE honest = getenv('HONEST'); SET VARIABLE part = $part" -f "scripts/$1.sql" >"$archive.csv"
+        SET VARIABLE honest = getenv('HONEST'); SET VARIABLE part = $part" -f "scripts/measure/$1.sql" >"$archive.csv"
     printf '\n== %s\n' "$1"
     scripts/measure/make-archive.sh "$suanpan" "$archive" oversight replay "$archive.csv" --key "$archive-key.csv"
     "$suanpan" oversight score --archive "$archive" --key "$archive-key.csv" --replayed \

@@ -73,7 +73,8 @@ add_documents() {
     tar --create --directory docs --exclude __pycache__ --exclude '.[a-z]*' . | tar -xC "$manual"
     cp -r CHANGELOG.md cluster/Dockerfile cluster/helm scripts/release/debian/copyright "$manual"
 
-    # The program contains the packages and Swift's own libraries. scripts/release/licences has the texts that neither ships.
+    # The program contains the packages and Swift's own libraries. scripts/release/licences has the texts that neither
+    # ships.
     cp scripts/release/licences/* "$manual/licences"
     toolchain=$(swift -print-target-info | sed -n 's|.*"runtimeResourcePath": "\(.*\)/lib/swift".*|\1|p')
     cp "$toolchain/share/swift/LICENSE.txt" "$manual/licences/swift.txt"

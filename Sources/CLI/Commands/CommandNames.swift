@@ -7,7 +7,7 @@ import SuanpanText
 /// Finds a command or an option that does not exist, and names the right one. The argument parser would call such a
 /// command an unexpected argument, and knows only misspelt options.
 enum CommandNames {
-    /// The right words for what people try, because other tools or earlier builds use it. A guess is one word, or a
+    /// The right words for what people try, because other tools use it. A guess is one word, or a
     /// word with the command before it.
     private static let commandGuesses = [
         "suanpan cluster up": ["start", "launch"],
@@ -26,19 +26,15 @@ enum CommandNames {
         "suanpan fault partition NODE --reset": ["fault reset"],
         "suanpan fault slow": ["latency", "delay"],
         "suanpan admin add-node": ["scale", "cluster add", "admin add"],
-        "suanpan admin add-node --prepare": ["prepare-node"],
         "suanpan admin decommission": ["remove-node", "drain", "admin remove", "cluster remove"],
-        "suanpan admin decommission NODE --cancel": ["cancel-decommission"],
-        "suanpan admin rebalance --cancel": ["cancel-rebalance"],
-        "suanpan admin reopen": ["resume-payments", "admin resume"],
+        "suanpan admin reopen": ["admin resume"],
         "suanpan chaos run": ["chaos start", "test"],
         "suanpan chaos run --dry-run": ["preview", "chaos validate", "chaos show"],
-        "suanpan chaos report": ["chaos check", "compare"],
+        "suanpan chaos report": ["compare"],
         "suanpan plan": ["capacity"],
         "suanpan bench": ["benchmark"],
         "suanpan pay": ["send", "transfer", "payment create"],
         "suanpan participants position": ["balance"],
-        "suanpan participants reservations DEBTOR --cancel": ["cancel-reservations"],
         "suanpan window cut-off": ["window close"],
         "suanpan window calendar hold --cancel": ["calendar release"],
         "suanpan --version": ["version"],
@@ -58,9 +54,9 @@ enum CommandNames {
         "--peak": ["--tps", "--rate"],
         "--bandwidth": ["--rate"],
         "--delay": ["--latency"],
-        "--for": ["--duration", "--time", "--seconds", "--budget"],
+        "--for": ["--duration", "--time", "--seconds"],
         "--timeout": ["--wait"],
-        "--out": ["--output", "-o", "--report", "--file", "--svg"],
+        "--out": ["--output", "-o", "--report", "--file"],
         "--cities": ["--sites", "--zones", "--regions"],
         "--city": ["--site", "--zone", "--region"],
         "--address": ["--host"],
@@ -72,8 +68,6 @@ enum CommandNames {
         "--watch": ["--follow"],
         "--retained-days": ["--retain"],
         "--day": ["--date"],
-        "--backup": ["--kept"],
-        "--program": ["--node-program"],
     ]
 
     /// Reads a command line, without the program's name.

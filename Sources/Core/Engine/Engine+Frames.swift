@@ -249,7 +249,7 @@ extension Engine {
         case .operate: try serve(OperateRequest.self) { placement.operate($0, reply, connection) }
         case .census: try serve(CensusRequest.self) { describeNodes($0, reply) }
         case .mapEdit: try serve(MapEditRequest.self) { placement.edit($0, reply, connection) }
-        case .found:
+        case .bootstrap:
             try serve(BootstrapRequest.self) { _ in
                 links.send(
                     BootstrapReply(node: me.node, state: .started, bootstrapID: context.map.bootstrapID), to: reply)

@@ -33,11 +33,11 @@ extension NodeLog {
         case .readPart(let job, let part): readPart(job, part, result, &events)
         case .table(let segment): tableRead(segment, result, &events)
         case .tableWindow(let search): windowRead(search, result, &events)
-        case .checkpointStep(let shard): logs[slot(shard)].checkpoints.stepped(result)
-        case .checkpointWritten(let shard): logs[slot(shard)].checkpoints.written(result, &disk, &events)
+        case .checkpointStep(let shard): logs[shardPosition(shard)].checkpoints.stepped(result)
+        case .checkpointWritten(let shard): logs[shardPosition(shard)].checkpoints.written(result, &disk, &events)
         case .checkpointNamed(let shard):
-            if let error = logs[slot(shard)].checkpoints.named(result, &disk, &events) { fail(error, &events) }
-        case .checkpointRead(let shard): logs[slot(shard)].checkpoints.wasRead(result, &disk, &events)
+            if let error = logs[shardPosition(shard)].checkpoints.named(result, &disk, &events) { fail(error, &events) }
+        case .checkpointRead(let shard): logs[shardPosition(shard)].checkpoints.wasRead(result, &disk, &events)
         case .checkpointPiece(let token, let count):
             let slab: Slab? = if case .bytes(let slab) = result, slab.count == count { slab } else { nil }
             events.append(.checkpointPiece(token: token, slab))

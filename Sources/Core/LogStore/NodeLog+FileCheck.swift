@@ -38,9 +38,9 @@ extension NodeLog {
             segments.note(fileSize: size, of: info.number)
             loseEntries(of: info.number, at: size, &events)
         }
-        for slot in shards.indices {
-            for info in logs[slot].checkpoints.infos where sizes[info.file] ?? 0 == 0 {
-                logs[slot].checkpoints.distrust(info.index, &disk, &events)
+        for shardPosition in shards.indices {
+            for info in logs[shardPosition].checkpoints.infos where sizes[info.file] ?? 0 == 0 {
+                logs[shardPosition].checkpoints.distrust(info.index, &disk, &events)
             }
         }
         if sizes[.identity] ?? 0 < 2 * FileHeader.bytes, !space.isFull { writeIdentity(then: .logWrite) }

@@ -49,7 +49,7 @@ package struct NodeLog {
     package let me: ReplicaID
     package let shards: [ShardID]
     package let options: Options
-    let slots: ShardSlots
+    let shardPositions: ShardPositions
     var owner: NodeIdentity { NodeIdentity(cluster: cluster, replica: me) }
 
     // Each of these values keeps its own state consistent. The extensions of `NodeLog` connect them.
@@ -86,10 +86,10 @@ package struct NodeLog {
         self.me = me
         self.shards = shards
         self.options = options
-        slots = ShardSlots(shards)
+        shardPositions = ShardPositions(shards)
         spare = SpareSegment(size: options.segmentBytes)
         space = DiskSpace(options)
-        segments = SegmentCatalog(slots: slots, options: options)
+        segments = SegmentCatalog(shardPositions: shardPositions, options: options)
         logs = shards.map { ShardLog(ShardReplay($0, cluster: cluster)) }
     }
 
@@ -111,18 +111,20 @@ package struct NodeLog {
     package var isDiskFull: Bool { space.isFull }
 
     /// The last entry of the shard's log, including staged entries.
-    package func lastIndex(of shard: ShardID) -> LogIndex { logs[slot(shard)].tail.last }
+    package func lastIndex(of shard: ShardID) -> LogIndex { logs[shardPosition(shard)].tail.last }
 
     /// The last hard state that was staged, or that the log replay has found.
-    package func hardState(of shard: ShardID) -> HardState { logs[slot(shard)].tail.hard }
+    package func hardState(of shard: ShardID) -> HardState { logs[shardPosition(shard)].tail.hard }
 
     /// The term of an entry between the log's start and its end.
-    package func term(of shard: ShardID, at index: LogIndex) -> Term? { logs[slot(shard)].tail.term(at: index) }
+    package func term(of shard: ShardID, at index: LogIndex) -> Term? {
+        logs[shardPosition(shard)].tail.term(at: index)
+    }
 
     /// The terms and memberships of a shard's log after all appends and repairs. They are exact if the log has no
     /// holes.
     package func known(of shard: ShardID) -> RecoveredState {
-        let tail = logs[slot(shard)].tail
+        let tail = logs[shardPosition(shard)].tail
         let kept = lastKept(of: shard)
         let holes = holes(of: shard).filter { $0.from <= kept }.map {
             IndexRange(from: $0.from, through: min($0.through, kept))
@@ -137,7 +139,7 @@ package struct NodeLog {
     }
 
     /// The entries above the log's start that cannot be read, in ascending order.
-    package func holes(of shard: ShardID) -> [IndexRange] { logs[slot(shard)].holes }
+    package func holes(of shard: ShardID) -> [IndexRange] { logs[shardPosition(shard)].holes }
 
     /// The last entry that no staged truncation removes. The written log may have holes above this entry. They do not
     /// matter, because the missing entries are truncated.
@@ -156,23 +158,25 @@ package struct NodeLog {
     /// snapshot skipped these entries, or they were damaged. They are committed, so `appendRepair` can take them from a
     /// peer.
     package func missing(of shard: ShardID, from: LogIndex) -> [IndexRange] {
-        let slot = slot(shard)
-        return logs[slot].index.gaps(after: from.previous, through: logs[slot].written.start.index)
+        let shardPosition = shardPosition(shard)
+        return logs[shardPosition].index.gaps(after: from.previous, through: logs[shardPosition].written.start.index)
     }
 
     /// The first entry at or above `from` that can be read back. This entry may be below the log's start.
     package func firstReadable(of shard: ShardID, from: LogIndex) -> LogIndex? {
-        logs[slot(shard)].index.first(from: from)
+        logs[shardPosition(shard)].index.first(from: from)
     }
 
     /// The last entry before the start of the written log, and its term.
     package func start(of shard: ShardID) -> (index: LogIndex, term: Term) {
-        let start = logs[slot(shard)].written.start
+        let start = logs[shardPosition(shard)].written.start
         return (start.index, start.term)
     }
 
-    func slot(_ shard: ShardID) -> Int {
-        guard let slot = slots[shard] else { preconditionFailure("shard \(shard) has no replica in this log") }
-        return slot
+    func shardPosition(_ shard: ShardID) -> Int {
+        guard let shardPosition = shardPositions[shard] else {
+            preconditionFailure("shard \(shard) has no replica in this log")
+        }
+        return shardPosition
     }
 }

@@ -208,7 +208,7 @@ package final class Scrubber {
     private func discard(_ info: CheckpointInfo, _ log: inout NodeLog, _ events: inout [LogEvent]) -> Part? {
         guard log.checkpoints(of: info.shard).contains(info) else { return nil }
         progress.damaged += 1
-        log.logs[log.slot(info.shard)].checkpoints.distrust(info.index, &log.disk, &events)
+        log.logs[log.shardPosition(info.shard)].checkpoints.distrust(info.index, &log.disk, &events)
         log.disk.emit(.remove(info.file), .background, .ignore)
         return nil
     }
@@ -221,10 +221,12 @@ extension NodeLog {
 
     /// Whether a read of the entry would still use this log record. A truncation or a repair may have replaced it.
     fileprivate mutating func uses(_ ref: EntryRef, of shard: ShardID, in segment: UInt64) -> Bool {
-        let slot = slot(shard)
-        guard logs[slot].index.find(ref.index)?.segment == segment,
-            ref.index <= logs[slot].tail.start.index || term(of: shard, at: ref.index) == ref.term
+        let shardPosition = shardPosition(shard)
+        guard logs[shardPosition].index.find(ref.index)?.segment == segment,
+            ref.index <= logs[shardPosition].tail.start.index || term(of: shard, at: ref.index) == ref.term
         else { return false }
-        return segments.use(segment).map { $0.find(slot: slot, index: ref.index)?.offset == ref.offset } ?? true
+        return segments.use(segment).map {
+            $0.find(shardPosition: shardPosition, index: ref.index)?.offset == ref.offset
+        } ?? true
     }
 }

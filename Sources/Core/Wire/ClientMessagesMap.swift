@@ -100,7 +100,7 @@ extension CityDistance: WireStruct {
 /// One step of `cluster init` on one node. Also a node on an empty disk serves it.
 public struct BootstrapRequest: Request, Hashable {
     public typealias Reply = BootstrapReply
-    public static let frameType = FrameType.found
+    public static let frameType = FrameType.bootstrap
 
     public enum Step: UInt8, Sendable, CaseIterable {
         /// Changes nothing.
@@ -142,7 +142,7 @@ public struct BootstrapRequest: Request, Hashable {
 
 /// The state of the node after the step. What it says is durable.
 public struct BootstrapReply: ClientMessage, Hashable {
-    public static let frameType = FrameType.foundReply
+    public static let frameType = FrameType.bootstrapReply
 
     public enum State: UInt8, Sendable, CaseIterable {
         case empty

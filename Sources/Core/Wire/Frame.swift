@@ -31,9 +31,8 @@ public enum FrameType: UInt8, Sendable, CaseIterable {
     case reportReply = 36
     case fetch = 37
     case fetchReply = 38
-    /// The bootstrap of a cluster. The protocol was released with these two names.
-    case found = 39
-    case foundReply = 40
+    case bootstrap = 39
+    case bootstrapReply = 40
     case mapEdit = 41
     case mapEditReply = 42
     case census = 43

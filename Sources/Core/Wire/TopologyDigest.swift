@@ -8,8 +8,7 @@ public struct TopologyDigest: WireValue, Hashable {
     /// In the order of the bytes. The placements also give `replicas`, and the room for participants.
     public enum Key: String, CaseIterable, Sendable {
         case shards, placements, pins, slots, zoneOffsetMinutes, nextDayOpens, previousDayCloses, retainedDays
-        /// The raw value is the name in the protocol's reference.
-        case bootstrapID = "founding"
+        case bootstrapID
 
         /// The keys by which a client finds a payment's shard and day. Its file may differ in the others.
         public static let routing = allCases.filter { ![.placements, .retainedDays, .bootstrapID].contains($0) }

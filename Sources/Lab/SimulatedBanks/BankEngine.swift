@@ -21,7 +21,7 @@ final class BankEngine: ClientDriverOwner {
     private let finished: EventLoopPromise<BankResult>
     private var driver: ClientDriver!
     private(set) var phase = Phase.subscribing
-    private var desk: BankDesk
+    private var responder: BankResponder
     private var signings: OpenSignings
     /// The unconfirmed subscriptions, numbered by certificate and shard.
     private var pending: Set<Int>
@@ -39,7 +39,7 @@ final class BankEngine: ClientDriverOwner {
         self.configuration = configuration
         self.finished = finished
         let agreements = try AgreementBook(path: configuration.agreementFile)
-        desk = BankDesk(
+        responder = BankResponder(
             configuration.behaviour, identities: configuration.identities.count, agreements: agreements,
             testAccounts: configuration.testAccounts)
         signings = try OpenSignings(in: agreements, of: configuration.identities)
@@ -73,7 +73,7 @@ final class BankEngine: ClientDriverOwner {
 
     func driver(_ driver: ClientDriver, ended output: ClientOutput) {
         do throws(Failure) {
-            if !output.completions.isEmpty { try desk.ended(output.completions, mayRepeat: phase != .draining) }
+            if !output.completions.isEmpty { try responder.ended(output.completions, mayRepeat: phase != .draining) }
             if !output.calls.isEmpty { try signings.receive(output.calls) }
             guard !output.feeds.isEmpty else { return }
             let now = milliseconds(Clocks.monotonic())
@@ -95,7 +95,7 @@ final class BankEngine: ClientDriverOwner {
     ) throws(Failure) {
         guard phase == .subscribing || phase == .responding else { return }
         let lines = others.isEmpty ? part.lines : part.lines.filter { !others.contains($0.payment.authoriser ?? .none) }
-        try desk.receive(lines, identity: identity, at: now)
+        try responder.receive(lines, identity: identity, at: now)
         guard phase == .subscribing else { return }
         pending.remove(identity * configuration.topology.shardCount + Int(part.shard.rawValue) - 1)
         guard pending.isEmpty else { return }
@@ -108,17 +108,17 @@ final class BankEngine: ClientDriverOwner {
     /// The next tick comes when the next bucket of delayed responses is due.
     var tickInterval: MonotonicTime.Span? {
         let bucket = BankQueue.bucketMilliseconds
-        return desk.hasDelayedResponses ? .milliseconds(bucket - tickedAt % bucket) : nil
+        return responder.hasDelayedResponses ? .milliseconds(bucket - tickedAt % bucket) : nil
     }
 
     func driverWillSend(_ driver: ClientDriver, now: MonotonicTime, isTick: Bool) {
         guard phase != .ended else { return }
-        desk.release(at: milliseconds(now))
-        while let batch = desk.nextBatch() {
+        responder.release(at: milliseconds(now))
+        while let batch = responder.nextBatch() {
             let taken = driver.submit(
-                desk.responses(of: batch), identity: desk.identity(of: batch), deadline: now + Self.timeout,
+                responder.responses(of: batch), identity: responder.identity(of: batch), deadline: now + Self.timeout,
                 token: UInt64(batch), now: now)
-            desk.sent(batch, taken: taken)
+            responder.sent(batch, taken: taken)
         }
         if isTick { poll(now) }
     }
@@ -135,12 +135,12 @@ final class BankEngine: ClientDriverOwner {
         case .subscribing, .responding:
             guard isInterrupted || elapsed >= configuration.seconds ?? .infinity else { return }
             phase = .draining
-            if desk.waiting > 0 {
-                configuration.live("waiting for the results of \(desk.waiting) responses; Ctrl-C ends the wait")
+            if responder.waiting > 0 {
+                configuration.live("waiting for the results of \(responder.waiting) responses; Ctrl-C ends the wait")
             }
         case .draining:
-            guard desk.waiting == 0 else { return }
-            var result = desk.result
+            guard responder.waiting == 0 else { return }
+            var result = responder.result
             result.interrupted = isInterrupted
             result.errors = driver.errors
             end(.success(result))
@@ -156,11 +156,11 @@ final class BankEngine: ClientDriverOwner {
             return configuration.live("no subscription to \(shards) shards yet\(error)")
         }
         // Bookings have no column, so they alone get no line.
-        var current = desk.result
+        var current = responder.result
         current.notified = reported.notified
         guard current != reported else { return }
-        configuration.live(desk.result.text(second: second, since: reported))
-        reported = desk.result
+        configuration.live(responder.result.text(second: second, since: reported))
+        reported = responder.result
     }
 
     private func end(_ result: Result<BankResult, any Error>) {

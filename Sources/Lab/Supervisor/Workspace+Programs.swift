@@ -38,17 +38,15 @@ extension Workspace {
     package func install(_ program: String?, for children: [Child]) throws(Failure) {
         guard let program else { return }
         try update { state in
-            var programs = state.programs ?? [:]
-            for child in children { programs[child.name] = program }
-            let isOnAll = state.nodes.allSatisfy { programs[Child.node($0.id).name] == program }
-            if isOnAll { programs[Self.newNodes] = program }
-            state.programs = programs
+            for child in children { state.programs[child.name] = program }
+            let isOnAll = state.nodes.allSatisfy { state.programs[Child.node($0.id).name] == program }
+            if isOnAll { state.programs[Self.newNodes] = program }
         }
     }
 
     /// `nil` = the child runs the supervisor's program.
     func program(of child: Child) throws(Failure) -> String? {
-        let programs = try state().programs ?? [:]
+        let programs = try state().programs
         return programs[child.name] ?? (child.node == nil ? nil : programs[Self.newNodes])
     }
 }

@@ -1,14 +1,5 @@
 import SuanpanClearingModel
-
-/// Which participants are paid.
-package enum LoadCredits: String, Codable, Sendable, CaseIterable {
-    /// The kind of a payment determines its creditor: mostly one of the largest institutions.
-    case mixed = "mix"
-    /// Any participant on the debtor's own shard. No credit goes to another shard.
-    case inside
-    /// Any participant on another shard. Every credit goes to another shard.
-    case across
-}
+import SuanpanFaults
 
 /// Draws creditors by their shard. All participants of the chosen shards are equally likely.
 ///
@@ -21,9 +12,9 @@ struct CreditorChoice: Sendable {
     private let participants: [ParticipantID]
     private let ranges: [Range<Int>]
 
-    /// - Returns: `nil` for `LoadCredits.mixed`.
+    /// - Returns: `nil` for `LoadCredits.mix`.
     init?(_ credits: LoadCredits, population: Population, slots: SlotMap) {
-        guard credits != .mixed else { return nil }
+        guard credits != .mix else { return nil }
         isInside = credits == .inside
         self.slots = slots
         let currency = population.banks.first.flatMap { bank in

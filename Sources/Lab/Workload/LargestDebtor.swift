@@ -1,5 +1,6 @@
 import SuanpanClearingModel
 import SuanpanCommandSupport
+import SuanpanFaults
 import SuanpanText
 
 extension Population {
@@ -17,13 +18,13 @@ extension Population {
     package mutating func setLargestDebtor(
         _ share: Double, mix: LoadMix, credits: LoadCredits, authorisations: LoadAuthorisations
     ) throws(Failure) {
-        guard credits == .mixed else {
+        guard credits == .mix else {
             throw .usage(
                 "the credits '\(credits.rawValue)' leave out a bank that is alone on its shard, as the largest debtor "
                     + "usually is: choose either its share, or the credits")
         }
         // Institutions are the debtors of payouts and refunds.
-        let hasRefunds = mix == .clearing && authorisations != .none
+        let hasRefunds = mix == .clearing && authorisations != .never
         let ofBanks = (1 - Self.payoutShare) * (hasRefunds ? 1 - PaymentGenerator.refundShare : 1)
         // The second bank gets its part of whatever the largest one does not pay.
         let others = banks.dropFirst().map(\.share)

@@ -1,6 +1,7 @@
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanClientCore
+import SuanpanFaults
 
 package struct LoadConfiguration: Sendable {
     package var topology: ClusterTopology
@@ -9,8 +10,8 @@ package struct LoadConfiguration: Sendable {
     package var population: Population
     package var plan: LoadPlan
     package var mix = LoadMix.transfers
-    package var credits = LoadCredits.mixed
-    package var authorisations = LoadAuthorisations.mixed
+    package var credits = LoadCredits.mix
+    package var authorisations = LoadAuthorisations.mix
     /// What payers do after a failure, if the load requests authorisations. Their next payments are a part of the
     /// plan's rate. With `nil`, all payers give up.
     package var payers: PayerBehaviour?

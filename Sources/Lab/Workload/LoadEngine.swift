@@ -101,7 +101,7 @@ final class LoadEngine: ClientDriverOwner {
                 population: configuration.population, senders: senders.flatMap { $0 },
                 seconds: configuration.plan.totalSeconds, seed: configuration.seed)
         }
-        if configuration.mix == .clearing, configuration.credits == .mixed, generator.banksAuthorise {
+        if configuration.mix == .clearing, configuration.credits == .mix, generator.banksAuthorise {
             visitors = Visitors(configuration.abroad, identities: senders, seed: configuration.seed)
         }
         self.finished = finished

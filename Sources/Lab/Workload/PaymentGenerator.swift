@@ -1,29 +1,7 @@
 import SuanpanClearingModel
+import SuanpanFaults
 
-/// Which payments a load sends.
-package enum LoadMix: String, Codable, Sendable, CaseIterable {
-    /// Only payments that the debtor can pay, without duplicates. They need no authorisation.
-    case transfers
-    /// What a national network does, in its proportions: all kinds of payments, refunds, signings with a first payment,
-    /// payments that are sent twice, and status queries. 95% of the payments are accepted. Banks
-    /// reject most of the others. Only payouts and refunds need no authorisation by the debtor's bank.
-    ///
-    /// `LoadConfiguration.payers` adds the purchases that are resumed after a failure. `LoadConfiguration.abroad` adds
-    /// the payments of visitors.
-    case clearing
-}
-
-/// Which payments the debtor's bank authorises before money moves.
-package enum LoadAuthorisations: String, Codable, Sendable, CaseIterable {
-    /// The payments that the `LoadMix` names.
-    case mixed = "mix"
-    /// All payments. The debtor of a payout or refund is the institution that sends it, so the institution authorises
-    /// it itself.
-    case always
-    /// None. So there are no signings, which always need it, and no refunds: only the responses of the banks show a
-    /// load which payments it can refund.
-    case none = "never"
-
+extension LoadAuthorisations {
     /// How long a bank may take to respond, in units of 100 ms.
     package static let usualTimeout: UInt16 = 30
 }
@@ -44,7 +22,7 @@ package struct PaymentGenerator {
     /// The business day for new ids.
     package var day: BusinessDay
 
-    private let mix: LoadMix
+    private let isClearingMix: Bool
     /// Whether institutions authorise their own payouts and refunds.
     private let authorisesPayouts: Bool
     private let authorisesOthers: Bool
@@ -80,26 +58,26 @@ package struct PaymentGenerator {
 
     /// See `LoadConfiguration.largestDebit`.
     var largestDebit = UInt64.max
-    /// `nil` for `LoadCredits.mixed`.
+    /// `nil` for `LoadCredits.mix`.
     private let choice: CreditorChoice?
 
     /// - Parameters:
     ///   - identities: for each certificate, the participants that it names. Only these participants send payments.
-    ///   - slots: the shard of each participant. `LoadCredits.mixed` does not need it.
+    ///   - slots: the shard of each participant. `LoadCredits.mix` does not need it.
     ///   - sequence: the first sequence number. Two loads must not use the same ids.
     /// - Returns: `nil` if no certificate names an institution of the population.
     package init?(
-        population: Population, identities: [[ParticipantID]], mix: LoadMix, credits: LoadCredits = .mixed,
-        slots: SlotMap = SlotMap(shardCount: 1), authorisations: LoadAuthorisations = .mixed,
+        population: Population, identities: [[ParticipantID]], mix: LoadMix, credits: LoadCredits = .mix,
+        slots: SlotMap = SlotMap(shardCount: 1), authorisations: LoadAuthorisations = .mix,
         seed: UInt64, day: BusinessDay, sequence: UInt64
     ) {
         let played = population.instructing.compactMap { one in
             identities.firstIndex { $0.contains(one.participant) }.map { (one, $0) }
         }
         guard !played.isEmpty else { return nil }
-        self.mix = mix
+        isClearingMix = mix == .clearing
         authorisesPayouts = authorisations == .always
-        authorisesOthers = authorisations == .always || (authorisations == .mixed && mix == .clearing)
+        authorisesOthers = authorisations == .always || (authorisations == .mix && mix == .clearing)
         self.day = day
         self.sequence = sequence
         random = SeededRandom(seed: seed)
@@ -134,7 +112,7 @@ package struct PaymentGenerator {
     /// Draws the next step. A new payment is in `instruction`.
     @inline(__always)
     package mutating func next() -> Step {
-        guard mix == .clearing else { return .payment(identity: draw()) }
+        guard isClearingMix else { return .payment(identity: draw()) }
         return nextOfClearing()
     }
 
@@ -292,7 +270,7 @@ package struct PaymentGenerator {
     @inline(__always)
     package mutating func accepted(_ payment: Instruction, identity: Int) {
         // Merchants refund through their acquirer. Its certificate is there if it has sent the payment itself.
-        guard mix == .clearing, payment.creditor == payment.id.instructing, payment.merchant != 0 else { return }
+        guard isClearingMix, payment.creditor == payment.id.instructing, payment.merchant != 0 else { return }
         if refundable.count < Self.recentCount { refundable.append((payment, identity)) }
     }
 

@@ -3,7 +3,7 @@ import SuanpanConfiguration
 
 /// The content of `DIR/cluster.json`: what must be known about a cluster also while it does not run. Mode 0600.
 package struct ClusterState: Codable, Hashable, Sendable {
-    package static let currentVersion = 3
+    package static let currentVersion = 4
 
     package struct Node: Codable, Hashable, Sendable {
         package var id: NodeID
@@ -68,8 +68,8 @@ package struct ClusterState: Codable, Hashable, Sendable {
     package var dropped: [NodeID] = []
     /// The last `admin add-node` that was interrupted.
     package var unwatched: Addition?
-    /// `bootstrap`, under its key in the file. The Helm chart and the playbook read it too.
-    private var founding = BootstrapStage.done
+    /// Only a workspace that has created its cluster may bootstrap it. The Helm chart and the playbook read it too.
+    package var bootstrap = BootstrapStage.done
     /// Whether the nodes accept commands that inject faults.
     package var allowFaults: Bool
     /// The number of participants that were generated for this cluster; 0 if they come from a file.
@@ -84,28 +84,16 @@ package struct ClusterState: Codable, Hashable, Sendable {
     package var newAuthority: AuthorityStep?
     /// Set if `cluster connect` has made the workspace. Then no node runs in it.
     package var seeds: [Seed]?
-    /// Whether the supervisor runs a card link and a simulated issuer; `nil` = no.
-    package var hasCardLink: Bool?
-    /// Whether the workspace is removed when its supervisor ends; `nil` = no.
-    package var isTemporary: Bool?
+    /// Whether the supervisor runs a card link and a simulated issuer.
+    package var hasCardLink = false
+    /// Whether the workspace is removed when its supervisor ends.
+    package var isTemporary = false
     /// The flags that described the cluster when it was created, with their values. `cluster up` takes them again.
-    package var flags: [String: String]?
+    package var flags: [String: String] = [:]
     /// The paths that `cluster restart --program` has given, by the name of the process.
-    package var programs: [String: String]?
-    /// An older file lacks this key.
-    private var gatewayPorts: [Gateway]?
-
-    /// Only a workspace that has created its cluster may bootstrap it.
-    package var bootstrap: BootstrapStage {
-        get { founding }
-        set { founding = newValue }
-    }
-
+    package var programs: [String: String] = [:]
     /// The gateways of the supervisor. The first one has the number 1.
-    package var gateways: [Gateway] {
-        get { gatewayPorts ?? [] }
-        set { gatewayPorts = newValue }
-    }
+    package var gateways: [Gateway] = []
 
     package init(cluster: String, nodes: [Node], allowFaults: Bool, participants: Int) {
         self.cluster = cluster

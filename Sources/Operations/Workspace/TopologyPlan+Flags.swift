@@ -6,17 +6,17 @@ extension TopologyPlan {
     /// The shape of a new cluster, as the user gives it in flags: `cluster up --nodes 6 --shards 12 --replicas 3
     /// --cities 3x2`. Nodes with consecutive numbers are in the same data centre.
     ///
-    /// - Parameter sites: the number of cities, and the number of data centres in each city. With `nil`, one city for
+    /// - Parameter cities: the number of cities, and the number of data centres in each city. With `nil`, one city for
     ///   each machine, but at most three. From six machines on, each city then has two data centres.
     package init(
-        nodes: Int, shards: Int, replicas: Int, sites: String? = nil, retainedDays: Int = Limits.usualRetainedDays,
+        nodes: Int, shards: Int, replicas: Int, cities: String? = nil, retainedDays: Int = Limits.usualRetainedDays,
         nodesPerMachine: Int = 1
     ) throws(Failure) {
         try require("--nodes-per-machine", nodesPerMachine, in: 1...Limits.maximumNodes)
         let machines = nodes / nodesPerMachine
         var grid = SiteGrid(nodes: machines)
-        if let sites {
-            guard let wanted = SiteGrid(sites) else { throw Failure.usage("--cities '\(sites)': \(SiteGrid.form)") }
+        if let cities {
+            guard let wanted = SiteGrid(cities) else { throw Failure.usage("--cities '\(cities)': \(SiteGrid.form)") }
             grid = wanted
         }
         try require("--nodes", nodes, in: 1...Limits.maximumNodes)

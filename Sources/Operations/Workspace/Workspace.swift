@@ -61,11 +61,15 @@ package struct Workspace: Hashable, Sendable {
 
     package func state() throws(Failure) -> ClusterState {
         guard let bytes = try FileStore.bytesIfPresent(stateFile) else { throw .noCluster(workspace: root) }
-        guard let state = try? JSON.decode(ClusterState.self, from: bytes), state.version == ClusterState.currentVersion
-        else {
+        struct Head: Decodable { let version: Int }
+        if let head = try? JSON.decode(Head.self, from: bytes), head.version != ClusterState.currentVersion {
             throw .configuration(
-                "\(stateFile) is damaged, or of another version: restore it, use the program that made it, or remove "
-                    + "the workspace once none of its nodes run")
+                "\(stateFile) has version \(head.version), and this program reads version "
+                    + "\(ClusterState.currentVersion): use the program that made it, or name another --dir")
+        }
+        guard let state = try? JSON.decode(ClusterState.self, from: bytes) else {
+            throw .configuration(
+                "\(stateFile) is damaged: restore it, or remove the workspace once none of its nodes run")
         }
         return state
     }

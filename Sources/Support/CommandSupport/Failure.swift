@@ -12,7 +12,7 @@ package struct Failure: Error, Hashable, Codable, Sendable, CustomStringConverti
         case noCluster, notRunning, alreadyRunning, takenOver, processFailed, portInUse, nodesElsewhere
         case nodeUnreachable, nodeRefused, noSuchTarget, faultsDisabled, certificate
         // The cluster and its directory.
-        case unavailable, refused, alreadyFounded, notConfirmed, wouldLoseData, recoveryRefused, mapChangeRefused
+        case unavailable, refused, alreadyBootstrapped, notConfirmed, wouldLoseData, recoveryRefused, mapChangeRefused
         case unknownParticipant, notFound, notAllowed
         // Payments.
         case outcomeUnknown, idConflict, notResumable, billRefused, invalidQRCode, notRefundable, expired

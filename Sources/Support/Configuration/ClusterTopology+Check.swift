@@ -3,7 +3,7 @@ import SuanpanText
 
 /// What `cluster create` reports about a topology before it is used.
 extension ClusterTopology {
-    /// The numbers, and each node's site and address.
+    /// The numbers, each node's site and address, and which failures the cluster survives.
     package var summary: String {
         let numbers = [
             ["nodes", "\(nodes.count)"], ["data centres", "\(Set(sites.values).count)"],
@@ -13,7 +13,43 @@ extension ClusterTopology {
             ["\(node.id)", node.city, node.dataCentre] + (namesMachines ? [node.machineName] : []) + [node.address]
         }
         let header = ["node", "city", "data centre"] + (namesMachines ? ["machine"] : []) + ["address"]
-        return Table(rows: numbers).text + "\n" + Table(header, rows: places).text
+        return Table(rows: numbers).text + "\n" + Table(header, rows: places).text + "\n" + survival + "\n"
+    }
+
+    /// Says how many nodes, and how many of the largest places, may fail at once while every shard keeps a quorum.
+    ///
+    /// That follows from the replicas of a shard, and not from the number of nodes, which surprises many people.
+    package var survival: String {
+        let survived = survivedFailures { "\($0.id)" }
+        let places: [(one: String, several: String, count: Int)] = [
+            ("city", "cities", survivedFailures(\.city)),
+            ("data centre", "data centres", survivedFailures { "\($0.city)/\($0.dataCentre)" }),
+            ("machine", "machines", namesMachines ? survivedFailures(\.machineName) : 0),
+        ]
+        var text = "Each shard has \(replicas.counted("replica")), so the cluster survives "
+        text += survived == 0 ? "no failure of a node" : "the failure of \(survived) of its \(nodes.count) nodes"
+        if let place = places.first(where: { $0.count > 0 }) {
+            text += ", or of \(place.count) \(place.count == 1 ? place.one : place.several)"
+        }
+        text += "."
+        if replicas + 2 <= min(nodes.count, Limits.maximumReplicas), !namesMachines {
+            text +=
+                " A new cluster with \(replicas + 2) replicas would survive that of \((survived + 1).counted("node"))."
+        }
+        return text.wrapped(columns: 80)
+    }
+
+    /// How many failure domains may fail at once, whichever they are, while every Raft group keeps a quorum.
+    private func survivedFailures(_ domain: (TopologyNode) -> String) -> Int {
+        let survived = placements.map { placement in
+            let sizes = Dictionary(grouping: placement.nodes.compactMap(node), by: domain).values.map(\.count)
+            var spare = (placement.nodes.count - 1) / 2
+            return sizes.sorted(by: >).prefix { size in
+                spare -= size
+                return spare >= 0
+            }.count
+        }
+        return survived.min() ?? 0
     }
 
     package var namesMachines: Bool { nodes.contains { $0.machine != nil } }

@@ -102,10 +102,6 @@ package struct GatewayFile: Hashable, Sendable {
         let provider = exchange.map {
             "exchange: {participants: \($0.participants), rates: \(JSON.text($0.rates)), file: \(JSON.text($0.file))}\n"
         }
-        // A default stays a comment, because older programs share the file, and refuse a key that they do not know.
-        func limit(_ name: String, _ value: KeyPath<GatewayFile, Int>) -> String {
-            "\(self[keyPath: value] == GatewayFile()[keyPath: value] ? "# " : "")\(name): \(self[keyPath: value])"
-        }
         return """
             # The gateways of this cluster. 'suanpan gateway add' rewrites this file.
             version: 1
@@ -115,8 +111,8 @@ package struct GatewayFile: Hashable, Sendable {
             logFormat: \(logFormat.rawValue)
             cardNetworks: \(cardNetworks)
             # The limits of each participant. After a change, restart the gateways.
-            \(limit("messageGiBPerDay", \.messageGiBPerDay))
-            \(limit("requestsPerSecond", \.requestsPerSecond))
+            messageGiBPerDay: \(messageGiBPerDay)
+            requestsPerSecond: \(requestsPerSecond)
             \(provider ?? "")participants:\(lines.isEmpty ? " []" : lines.joined())
 
             """

@@ -57,21 +57,13 @@ package struct YAMLValue {
     }
 
     /// Reads the value as a block of keys. A key that is not in `known` is an error.
-    ///
-    /// Earlier builds spell a scenario's `warm-up` as `warmUp`, and its `cities` as `sites`. Such keys are read too, so
-    /// that two builds can be compared on the same file.
     package func block(_ what: String, keys known: [String]) throws(ConfigurationError) -> YAMLBlock {
         guard case .mapping(let mapping) = node else {
             throw error("\(what) should be a block of keys", "write it as 'key: value' lines")
         }
         var values: [String: YAMLValue] = [:]
         for (key, value) in mapping {
-            let written = key.scalar?.string ?? ""
-            let respelt = written == "sites" ? "cities" : written.hyphenated
-            let name = known.contains(respelt) ? respelt : written
-            guard values[name] == nil else {
-                throw YAMLValue(file: file, node: key).error("\(what) has '\(name)' twice", "keep one of the two")
-            }
+            let name = key.scalar?.string ?? ""
             guard known.contains(name) else {
                 let near = Spelling(name.lowercased()).closest(of: known) { $0.lowercased() }
                 throw YAMLValue(file: file, node: key).error(

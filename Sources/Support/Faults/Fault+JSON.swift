@@ -36,7 +36,7 @@ extension Fault {
 extension Fault.Kind {
     /// What to write instead of keys that people try.
     private static let guesses = [
-        "gateway": "kill: gateway:NUMBER", "pause-gateway": "pause: gateway:NUMBER", "bank": "kill: bank:ID",
+        "gateway": "kill: gateway:NUMBER", "bank": "kill: bank:ID",
         "central-bank": "kill: central-bank", "duration": "for",
     ]
 
@@ -54,9 +54,9 @@ extension Fault.Kind {
             if UInt32(name) != nil {
                 throw key.error("'\(name)' has no key", "write several nodes in brackets, as in [3, 4]")
             }
-            guard let kind = keyed.first(where: { $0.key == name.hyphenated }) else {
+            guard let kind = keyed.first(where: { $0.key == name }) else {
                 let known = keyed.map(\.key)
-                let near = Self.guesses[name.hyphenated] ?? Spelling(name).closest(of: known + others, name: { $0 })
+                let near = Self.guesses[name] ?? Spelling(name.lowercased()).closest(of: known + others, name: { $0 })
                 throw key.error(
                     "there is no fault '\(name)'",
                     near.map { "did you mean '\($0)'?" } ?? "known faults: \(known.joined(separator: ", "))")

@@ -106,8 +106,7 @@ package enum Fault: Codable, Hashable, Sendable {
     package enum Kind: String, CaseIterable, Codable, CodingKeyRepresentable, Sendable {
         case kill, pause, powerOff, partition, slow, reset, disk, clock, restart, wipe, bank, centralBank, gateway, day
         case pauseGateway, loseResponse, delayResponse, repeatEvents, refuseRequest
-        case addNode = "add-node"
-        case decommission, rebalance, recover, upgrade, command
+        case addNode, decommission, rebalance, recover, upgrade, command
 
         /// The name in scenarios, commands and reports, as in `power-off` or `kill gateway`.
         package var name: String {

@@ -17,7 +17,7 @@ extension Scenario {
     private var node: Node {
         let shape = cluster.map {
             Node(line: [
-                .init("nodes", $0.nodes), .init("cities", $0.sites), .init("shards", $0.shards),
+                .init("nodes", $0.nodes), .init("cities", $0.cities), .init("shards", $0.shards),
                 .init("replicas", $0.replicas), .init("latency", $0.latency.map { "\($0)ms" }),
                 .init("cpus", $0.cpus), .init("nodes-per-machine", $0.nodesPerMachine), .init("program", $0.program),
             ])
@@ -60,11 +60,12 @@ extension Scenario.Load {
         }
         return Node(line: [
             .init("rate", rate?.description ?? "max"), .init("overload", changed(\.isOverload)),
-            .init("capacity", capacity), .init("mix", mix),
+            .init("capacity", capacity), .init("mix", mix.rawValue),
             .init("largest-debtor", largestDebtor.map { "\(($0 * 100).rounded(places: 6).exactText)%" }),
             .init("warm-up", changed(\.warmUp)?.timeText), .init("steady", steady.timeText),
-            .init("for", seconds?.timeText), .init("payments", payments), .init("credits", changed(\.credits)),
-            .init("authorise", changed(\.authorise)), .init("batch", changed(\.batch)),
+            .init("for", seconds?.timeText), .init("payments", payments),
+            .init("credits", changed(\.credits)?.rawValue),
+            .init("authorise", changed(\.authorise)?.rawValue), .init("batch", changed(\.batch)),
             .init("connections", connections), .init("in-flight", inFlight), .init("per-connection", perConnection),
             .init("per-shard", perShard), .init("seed", changed(\.seed)), .init("stored", stored),
         ])

@@ -13,8 +13,8 @@ package struct Scenario: Codable, Hashable, Sendable {
         package var nodes = 6
         /// `nil` = 1.
         package var nodesPerMachine: Int?
-        /// The key `cities`: cities x data centres, as in `3x2`; `nil` = by the number of nodes.
-        package var sites: String?
+        /// Cities x data centres, as in `3x2`; `nil` = by the number of nodes.
+        package var cities: String?
         package var shards = 12
         package var replicas = 3
         /// Simulated one-way latency between every two cities, in milliseconds.
@@ -26,8 +26,7 @@ package struct Scenario: Codable, Hashable, Sendable {
         package init() {}
     }
 
-    /// The texts are the raw values of `LoadMix`, `LoadCredits` and `LoadAuthorisations`. `LoadConfiguration` explains
-    /// the limits on requests.
+    /// The payments of the run. `LoadConfiguration` explains the limits on requests.
     package struct Load: Codable, Hashable, Sendable {
         /// `nil` = as many payments as the cluster takes; 0 = only `gateways` or a user's program pay.
         package var rate: RateCurve? = 20_000
@@ -38,10 +37,9 @@ package struct Scenario: Codable, Hashable, Sendable {
         package var capacity: Int?
         /// The share of all payments that the largest bank pays, from 0 to 1. `nil` = as usual.
         package var largestDebtor: Double?
-        /// `transfers` (no authorisation) or `clearing` (most payments need it).
-        package var mix = "transfers"
-        package var credits = "mix"
-        package var authorise = "mix"
+        package var mix = LoadMix.transfers
+        package var credits = LoadCredits.mix
+        package var authorise = LoadAuthorisations.mix
         /// How many payments are made before the warm-up. After the last fault, a sample of them is sent again.
         package var stored: Int?
         /// The time before the measurement.
@@ -182,7 +180,7 @@ package struct Scenario: Codable, Hashable, Sendable {
     package static var mainPath: Scenario {
         var scenario = Scenario(name: "")
         scenario.load.rate = 5_000
-        scenario.load.mix = "clearing"
+        scenario.load.mix = .clearing
         scenario.banks = .usual
         scenario.subscribers = .bureaus(2)
         scenario.windows = 2
@@ -230,7 +228,7 @@ extension Scenario {
 }
 
 extension Scenario.Cluster {
-    var grid: SiteGrid { sites.flatMap { SiteGrid($0) } ?? SiteGrid(nodes: machineCount) }
+    var grid: SiteGrid { cities.flatMap { SiteGrid($0) } ?? SiteGrid(nodes: machineCount) }
     var machineCount: Int { nodes / (nodesPerMachine ?? 1) }
 
     /// The machine that each node names, in the order of their numbers.

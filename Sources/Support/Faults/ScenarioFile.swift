@@ -31,7 +31,7 @@ package enum ScenarioFile {
         scenario.load = defaults.load
         if let value = top["load"] { scenario.load = try load(value, defaults.load) }
         let load = scenario.load
-        if load.authorise == "always" || load.authorise == "mix" && load.mix == "clearing" { scenario.banks = .usual }
+        if load.authorise == .always || load.authorise == .mix && load.mix == .clearing { scenario.banks = .usual }
         if let value = top["banks"] { scenario.banks = try value.choice("banks") }
         if let value = top["load"], load.stored != nil, scenario.cluster == nil || scenario.banks != nil {
             throw value.error(
@@ -92,7 +92,7 @@ package enum ScenarioFile {
         if let cities = block["cities"] {
             let text = try cities.text("cities")
             guard let grid = SiteGrid(text) else { throw cities.error("cities is '\(text)'", SiteGrid.form) }
-            cluster.sites = grid.description
+            cluster.cities = grid.description
             cluster.nodes = grid.count
         }
         if let nodes = block["nodes"] { cluster.nodes = try nodes.number("nodes", in: 1...Limits.maximumNodes) }
@@ -144,14 +144,11 @@ package enum ScenarioFile {
         ]
         for key in value.keys ?? [] {
             let name = try key.text("a key")
-            let curve = "as in rate: \"1000:30s,2000\""
             if name.first?.isNumber == true {
                 throw key.error(
                     "a comma has ended the rate before '\(name)'",
-                    "write one rate without a comma, as in 1500, or put its steps in quotes, \(curve)")
-            }
-            if ["from", "until"].contains(name) {
-                throw key.error("unknown key '\(name)' in 'load'", "give the rate steps, \(curve)")
+                    "write one rate without a comma, as in 1500, or put its steps in quotes, "
+                        + "as in rate: \"1000:30s,2000\"")
             }
         }
         let block = try value.block("'load'", keys: keys)
@@ -174,9 +171,9 @@ package enum ScenarioFile {
         }
         load.isOverload = try block["overload"]?.flag("overload") ?? false
         load.capacity = try count("capacity", upTo: 100_000_000)
-        load.mix = try block["mix"]?.choice("mix", of: ["transfers", "clearing"]) ?? load.mix
-        load.credits = try block["credits"]?.choice("credits", of: ["mix", "inside", "across"]) ?? load.credits
-        load.authorise = try block["authorise"]?.choice("authorise", of: ["mix", "always", "never"]) ?? load.authorise
+        load.mix = try block["mix"]?.choice("mix") ?? load.mix
+        load.credits = try block["credits"]?.choice("credits") ?? load.credits
+        load.authorise = try block["authorise"]?.choice("authorise") ?? load.authorise
         load.warmUp = try block["warm-up"]?.seconds("warm-up", mayBeZero: true) ?? load.warmUp
         load.steady = try block["steady"]?.seconds("steady") ?? load.steady
         load.seconds = try block["for"]?.seconds("for")

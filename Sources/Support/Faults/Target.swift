@@ -20,12 +20,6 @@ package enum Target: Codable, Hashable, Sendable, CustomStringConvertible {
     /// Any one of the running nodes.
     case random
 
-    /// Stored results have a city under the key `site`.
-    private enum CodingKeys: String, CodingKey {
-        case node, list, all, dataCentre, machine, leader, busiest, follower, random
-        case city = "site"
-    }
-
     /// The syntax of a target, as error messages explain it.
     package static let forms =
         "node numbers (3 or 3,4), all, random, city:NAME, data-centre:NAME, machine:NAME, follower:SHARD, "

@@ -9,8 +9,8 @@ import SuanpanCommandSupport
 ///     microbench --list     the names
 ///     microbench --prepare  only prepares the data, for tools that count a whole process
 ///
-/// `scripts/measure/microbench.sh` runs each part under callgrind and compares the number of instructions with the limits in
-/// `scripts/measure/microbench.txt`. The number of instructions is the same in every run, the time is not.
+/// `scripts/measure/microbench.sh` runs each part under callgrind and compares the number of instructions with the
+/// limits in `scripts/measure/microbench.txt`. The number of instructions is the same in every run, the time is not.
 
 /// The measured work and nothing else: callgrind counts only while this function is on the stack.
 @inline(never)

@@ -46,10 +46,10 @@ struct CaseTests {
         for name in ["subscribed-80k", "unread-80k", "windows-1s"] { #expect(Self.named(name).load == single) }
         for (name, base) in [("authorised-80k", single), ("authorised-max", batches)] {
             var load = base
-            load.authorise = "always"
+            load.authorise = .always
             #expect(Self.named(name).load == load && Self.named(name).banks == .instant)
         }
-        for (name, credits) in [("cross-0", "inside"), ("cross-100", "across")] {
+        for (name, credits) in [("cross-0", LoadCredits.inside), ("cross-100", .across)] {
             var load = batches
             load.credits = credits
             #expect(Self.named(name).load == load)

@@ -158,21 +158,6 @@ struct AdviceTests {
         #expect(record.forecast { ($0.peak, $0.largestDebtor) = (900_000, 0.3) }.summary.hasCarriedPeak == nil)
     }
 
-    @Test func aResultOfTheFirstReleaseIsRead() async throws {
-        var record = try await CalculatedCluster.record()
-        record.requirements.machine.cores = 8
-        let path = "\(NSTemporaryDirectory())suanpan-\(UUID().uuidString).json"
-        defer { try? FileManager.default.removeItem(atPath: path) }
-        func cores() throws -> Int? {
-            let text = #"{"version":5,"runs":[],"forecast":{"advice":{"mostMachines":3}},"plan":\#(JSON.text(record))}"#
-            try text.write(toFile: path, atomically: false, encoding: .utf8)
-            return try RunFile(path: path).plan?.requirements.machine.cores
-        }
-        #expect(try cores() == nil, "nobody has asked for that machine")
-        record.command += " --machine cores=8"
-        #expect(try cores() == 8)
-    }
-
     @Test func aCityAndAMachineTakeFiveCities() async throws {
         let summary = try await CalculatedCluster.record().forecast { $0.survive = .both }.summary
         #expect(summary.advice?.cluster.machines == 5 && summary.command?.contains("--replicas 5") == true)

@@ -45,7 +45,7 @@ struct BuiltInScenarioTests {
                 ($0.banks == .usual || $0.name == "overload") && $0.subscribers != nil && $0.windows != nil
             })
         let plain = CaseTests.named("single-80k")
-        #expect(plain.load.mix == "transfers" && plain.subscribers == nil && plain.windows == nil)
+        #expect(plain.load.mix == .transfers && plain.subscribers == nil && plain.windows == nil)
     }
 
     @Test func thePlanOfALoad() throws {

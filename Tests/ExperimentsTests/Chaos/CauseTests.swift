@@ -64,7 +64,7 @@ private struct History {
 }
 
 private func runningCluster() throws -> ClusterStatus {
-    let topology = try TopologyPlan(nodes: 3, shards: 1, replicas: 3, sites: nil)
+    let topology = try TopologyPlan(nodes: 3, shards: 1, replicas: 3, cities: nil)
         .complete(cluster: ClusterID(high: 1, low: 1), base: 7_400)
     var status = ClusterStatus.of(topology, processes: nil, replies: [:])
     for position in status.nodes.indices { (status.nodes[position].state, status.nodes[position].lag) = (.running, 0) }

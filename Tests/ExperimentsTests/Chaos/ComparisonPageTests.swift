@@ -81,7 +81,7 @@ struct ComparisonPageTests {
         let text = JSON.text(RunFile(runs: [ReportSample(seconds: 20).record]))
         try text.write(toFile: path, atomically: false, encoding: .utf8)
         #expect(JSON.text(try RunFile(path: path)) == text)
-        for (wrong, says) in [(#"{"version":2}"#, "has version 2"), (#"{"version":5,"runs":[]}"#, "has no runs")] {
+        for (wrong, says) in [(#"{"version":2}"#, "has version 2"), (#"{"version":6,"runs":[]}"#, "has no runs")] {
             try wrong.write(toFile: path, atomically: false, encoding: .utf8)
             let error = #expect(throws: (any Error).self) { try RunFile(path: path) }
             #expect("\(error as Any)".contains(says))

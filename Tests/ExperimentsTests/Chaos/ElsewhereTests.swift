@@ -10,8 +10,8 @@ import Testing
 @Suite("A chaos run on other machines")
 struct ElsewhereTests {
     /// All nodes run, and allow faults.
-    private func cluster(nodes: Int = 3, replicas: Int = 3, sites: String? = nil) throws -> ClusterStatus {
-        let topology = try TopologyPlan(nodes: nodes, shards: 3, replicas: replicas, sites: sites)
+    private func cluster(nodes: Int = 3, replicas: Int = 3, cities: String? = nil) throws -> ClusterStatus {
+        let topology = try TopologyPlan(nodes: nodes, shards: 3, replicas: replicas, cities: cities)
             .complete(cluster: ClusterID(high: 1, low: 1), base: 7_400)
         var status = ClusterStatus.of(topology, processes: nil, replies: [:])
         for position in status.nodes.indices {
@@ -77,7 +77,7 @@ struct ElsewhereTests {
         #expect(try why(builtIn("flapping-link"), cluster(nodes: 6)) == "fits")
         #expect(try why(builtIn("network-faults"), cluster(nodes: 6)).hasSuffix("add --without 1"))
         #expect(try why(builtIn("leader-killed-under-load"), cluster(replicas: 1)).contains("not 3 with 1"))
-        #expect(try why(builtIn("city-partitioned"), cluster(sites: "1x3")).contains("one of 3 cities"))
+        #expect(try why(builtIn("city-partitioned"), cluster(cities: "1x3")).contains("one of 3 cities"))
         #expect(try !why(builtIn("leader-paused"), cluster()).contains("--without"))
         for (text, reason) in [
             ("faults: [{at: 5s, kill: 4, for: 1s}]", "no node 4"),

@@ -9,23 +9,28 @@ struct GatewayCheckTests {
     private static let (payer, payee) = (ParticipantID(3001), ParticipantID(3002))
 
     /// The debit and the credit of a payment.
-    private static func bookings(_ id: String, amount: UInt64 = 52) -> [GatewayBooks.Booking] {
+    private static func bookings(_ id: String, amount: UInt64 = 52) -> [GatewayObservations.Booking] {
         [payer, payee].map { .init(bank: $0, id: id, isDebit: $0 == payer, amount: amount, window: 1) }
     }
 
     /// Evaluates a run in which `a` was accepted and `b` declined, after a change of its books.
-    private func evaluated(leaks: [String] = [], _ change: (inout GatewayBooks) -> Void = { _ in }) -> Evaluation {
-        var books = GatewayBooks()
-        for (id, outcome) in ["a": GatewayBooks.Outcome("accepted", window: 1), "b": .init("declined", window: nil)] {
-            books.payments[id] = .init(debtor: Self.payer, creditor: Self.payee, amount: 52)
-            books.payments[id]?.outcomes = [outcome, outcome]
+    private func evaluated(leaks: [String] = [], _ change: (inout GatewayObservations) -> Void = { _ in }) -> Evaluation
+    {
+        var observed = GatewayObservations()
+        for (id, outcome) in [
+            "a": GatewayObservations.Outcome("accepted", window: 1), "b": .init("declined", window: nil),
+        ] {
+            observed.payments[id] = .init(debtor: Self.payer, creditor: Self.payee, amount: 52)
+            observed.payments[id]?.outcomes = [outcome, outcome]
         }
-        (books.statements, books.events, books.ledgerDebits) = (Self.bookings("a"), Set(Self.bookings("a")), 52)
-        (books.retries, books.retriesAcrossDays) = (1, 2)
-        change(&books)
+        (observed.statements, observed.events, observed.ledgerDebits) = (
+            Self.bookings("a"), Set(Self.bookings("a")), 52
+        )
+        (observed.retries, observed.retriesAcrossDays) = (1, 2)
+        change(&observed)
         var run = EvaluationSample.run([EvaluationSample.fault(1, .gateway), EvaluationSample.fault(2, .day)])
         run.scenario.gateways = Scenario.Gateways()
-        run.gateways = GatewayCheck(books, leaks: leaks)
+        run.gateways = GatewayCheck(observed, leaks: leaks)
         return Evaluation(run)
     }
 

@@ -268,8 +268,8 @@ struct ProgramVerdictTests {
     mutating func aMissedTrapIsInconclusiveUnlessThereIsAMistake(trap: Trap) throws {
         meetTraps(of: .payment, .eventPoll, .answer)
         #expect(Evaluation(run).verdict == .valid)
-        let position = try #require(program.traps?.hits.firstIndex { $0.trap == trap })
-        program.traps?.hits.remove(at: position)
+        let position = try #require(program.traps.hits.firstIndex { $0.trap == trap })
+        program.traps.hits.remove(at: position)
         let evaluation = Evaluation(run)
         #expect(evaluation.verdict == .inconclusive && evaluation.reasons[0].contains(trap.text))
         var junit = JUnit()
@@ -293,7 +293,7 @@ struct ProgramVerdictTests {
     @Test mutating func aBankThatGaveUpAtItsFirstPollIsStillABank() {
         program.journal.removeLast()
         meetTraps(of: .payment)
-        program.traps?.add(.authorisationPoll, status: 503, begin: 1, end: 1)
+        program.traps.add(.authorisationPoll, status: 503, begin: 1, end: 1)
         #expect(Evaluation(run).verdict == .inconclusive)
     }
 
@@ -313,11 +313,11 @@ struct ProgramVerdictTests {
         meetTraps(of: .answer)
         request(at: 20, isAnswered: false)
         let hit = TrapRecord.Hit(.failedAnswers, payment: program.payments.last?.id, time: 20.1)
-        program.traps?.hits.append(hit)
+        program.traps.hits.append(hit)
         #expect(found == [:])
         request(at: 22, isAnswered: true)
         expect(.noResponse, "in the trap 'answers do not arrive'")
-        program.traps?.crashes = [20.5]
+        program.traps.crashes = [20.5]
         #expect(found == [:])
     }
 

@@ -16,7 +16,7 @@ create() {
             fail "the Secret $RELEASE-operator is of an earlier cluster, whose ConfigMap $RELEASE-record is missing." \
                 "Restore the ConfigMap. For a new cluster, take another namespace or release name"
         fi
-        record=$(jq -n --arg name "$RELEASE-record" '{metadata: {name: $name}, data: {founding: "pending"}}' \
+        record=$(jq -n --arg name "$RELEASE-record" '{metadata: {name: $name}, data: {bootstrap: "pending"}}' \
             | api POST "$core/configmaps" json)
     fi
     {
@@ -62,15 +62,15 @@ await_node() {
 init_cluster() {
     local node code=0
     for node in $(seq "$(recorded nodes)"); do await_node "$node"; done
-    [ "$(recorded founding)" = "done" ] || note founding begun by "$HOSTNAME"
+    [ "$(recorded bootstrap)" = "done" ] || note bootstrap begun by "$HOSTNAME"
     suanpan cluster init || code=$?
     # A cluster that has failed before its first vote may try again.
-    note founding "$(jq -r .founding "$SUANPAN_DIR/cluster.json")" cluster.json "$(<"$SUANPAN_DIR/cluster.json")"
+    note bootstrap "$(jq -r .bootstrap "$SUANPAN_DIR/cluster.json")" cluster.json "$(<"$SUANPAN_DIR/cluster.json")"
     is_complete || exit $((code == 78 ? 78 : 1))
 }
 
 is_complete() {
-    recorded cluster.json | jq -e '.founding == "done" and (.participants == 0 or .isImported)' >/dev/null
+    recorded cluster.json | jq -e '.bootstrap == "done" and (.participants == 0 or .isImported)' >/dev/null
 }
 
 grow() {
@@ -140,7 +140,7 @@ await_readiness() {
 }
 
 read_record
-if [ -z "$record" ] || [ "$(recorded founding)" = pending ]; then
+if [ -z "$record" ] || [ "$(recorded bootstrap)" = pending ]; then
     [ "$(recorded fixed) $(recorded nodes)" = "$FIXED $NODES" ] || create
 fi
 require_same_cluster

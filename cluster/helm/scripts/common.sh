@@ -40,7 +40,12 @@ api() {
 apply() { api PATCH "$1?fieldManager=suanpan&force=true" apply-patch+yaml >/dev/null; }
 
 # The record says which cluster this is, and how far its bootstrap has come. No release owns it, so it outlives them.
-read_record() { record=$(api GET "$record_path"); }
+# A record that does not say how far the bootstrap has come must never pass for that of a new cluster.
+read_record() {
+    record=$(api GET "$record_path")
+    [ -z "$record" ] || [ -n "$(recorded bootstrap)" ] \
+        || fail "the ConfigMap $RELEASE-record lacks the key 'bootstrap': restore it, or use the chart that made it"
+}
 recorded() { jq -j --arg key "$1" '.data[$key] // ""' <<<"$record"; }
 
 # Usage: note KEY VALUE ... Fails if somebody has changed the record since it was read.
@@ -98,7 +103,7 @@ restore() {
     mkdir -p "$keys"
     unpack . <<<"$secret"
     recorded topology.yaml >"$SUANPAN_DIR/topology.yaml"
-    recorded cluster.json | jq --arg founding "$(recorded founding)" '.founding = $founding' >"$SUANPAN_DIR/state.new"
+    recorded cluster.json | jq --arg stage "$(recorded bootstrap)" '.bootstrap = $stage' >"$SUANPAN_DIR/state.new"
     mv "$SUANPAN_DIR/state.new" "$SUANPAN_DIR/cluster.json"
 }
 

@@ -5,7 +5,7 @@
 source "${0%/*}/common.sh"
 
 read_record
-[ -n "$record" ] && [ "$(recorded founding)" != pending ] || exit 0
+[ -n "$record" ] && [ "$(recorded bootstrap)" != pending ] || exit 0
 require_same_cluster
 # A decommission that was interrupted has gone on by itself. Its nodes return only on empty volumes.
 begun=$(recorded shrinking)

@@ -5,7 +5,7 @@ source "${0%/*}/common.sh"
 
 echo "waiting until the bootstrap Job has initialised the cluster"
 until read_record && recorded cluster.json \
-    | jq -se '.[0] | .founding == "done" and (.participants == 0 or .isImported)' >/dev/null; do pause 2; done
+    | jq -se '.[0] | .bootstrap == "done" and (.participants == 0 or .isImported)' >/dev/null; do pause 2; done
 
 if [ ! -e "$SUANPAN_DIR/cluster.json" ]; then
     mkdir -p "$SUANPAN_DIR"

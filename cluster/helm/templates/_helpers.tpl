@@ -9,7 +9,7 @@ app.kubernetes.io/component: {{ last . }}
 {{- define "suanpan.record" -}}
 {{- $record := lookup "v1" "ConfigMap" .Release.Namespace (print .Release.Name "-record") }}
 {{- $data := $record.data | default dict }}
-{{- ternary $data dict (ne ($data.founding | default "pending") "pending") | toJson }}
+{{- ternary $data dict (ne ($data.bootstrap | default "pending") "pending") | toJson }}
 {{- end }}
 
 {{/* The zones that Kubernetes has, as JSON. */}}

@@ -11,8 +11,8 @@ import Synchronization
 /// The simulated banks of a supervisor. They respond for all participants of the directory, except those of the gateway
 /// and those that a fault stops.
 ///
-/// All these may change at any time. Then new banks begin to respond, and after that the old banks end. So no authorisation
-/// request is missed. For a moment both respond, but a second response changes nothing.
+/// All these may change at any time. Then new banks begin to respond, and after that the old banks end. So no
+/// authorisation request is missed. For a moment both respond, but a second response changes nothing.
 struct ClusterBanks {
     let workspace: Workspace
     let atGateway: GatewayParticipants
@@ -30,7 +30,7 @@ struct ClusterBanks {
         async let _ = Self.followStoppedBanks(in: workspace) { banks in stoppedNow.withLock { $0 = banks } }
         var version: DirectoryVersion? = nil
         var known: [ParticipantID]? = nil
-        var shift: BankShift? = nil
+        var running: RunningBanks? = nil
         var reported: ChildReport? = nil
         var others: Set<ParticipantID> = []
         var banks: [ParticipantID] = []
@@ -45,10 +45,10 @@ struct ClusterBanks {
                 known = participants.banks.sorted()
                 isListed = false
             }
-            if let error = shift?.state.error {
+            if let error = running?.state.error {
                 // Banks end, for example, if a disaster recovery has lost payments of which they were notified.
                 Terminal.note("new banks begin, because these have ended: \(error)")
-                shift = nil
+                running = nil
                 reported = nil
             }
             if let known, let stopped = stoppedNow.withLock({ $0 }) {
@@ -64,14 +64,14 @@ struct ClusterBanks {
                 // No participant is ever removed, so their number tells whether they have changed.
                 let report = ChildReport(participants: banks.count, stoppedBanks: stopped)
                 if report != reported {
-                    let next = banks.isEmpty ? nil : try await BankShift.begin(configuration(banks))
+                    let next = banks.isEmpty ? nil : try await RunningBanks.begin(configuration(banks))
                     if next != nil {
                         Terminal.note(
                             "\(Clocks.wall().timeOfDay) UTC: \(banks.count) participants \(BankCommand.ready)")
                         Terminal.note(BankResult.heading)
                     }
-                    shift?.task.cancel()
-                    shift = next
+                    running?.task.cancel()
+                    running = next
                     reported = report
                     Supervisor.report(report)
                 }
@@ -93,10 +93,10 @@ struct ClusterBanks {
     }
 }
 
-extension BankShift {
+extension RunningBanks {
     /// Starts banks, and waits until they are subscribed to all authorisation requests.
-    static func begin(_ configuration: BankConfiguration) async throws -> BankShift {
-        let state = BankShift.State()
+    static func begin(_ configuration: BankConfiguration) async throws -> RunningBanks {
+        let state = RunningBanks.State()
         var banks = configuration
         banks.ready = { state.isReady.store(true, ordering: .relaxed) }
         let task = Task { [banks] in
@@ -107,12 +107,12 @@ extension BankShift {
             if let error = state.error { throw error }
             return state.isReady.load(ordering: .relaxed)
         }
-        return BankShift(state: state, task: task)
+        return RunningBanks(state: state, task: task)
     }
 }
 
-/// Banks that run until others take over.
-struct BankShift {
+/// Simulated banks that respond to authorisation requests in a task of this process, until it is cancelled.
+struct RunningBanks {
     final class State: Sendable {
         /// Whether the banks are subscribed to all authorisation requests.
         let isReady = Atomic(false)

@@ -19,8 +19,6 @@ struct ClusterConnect: AsyncParsableCommand {
 
     @OptionGroup var location: WorkspaceOptions
     @Option(help: "The address of a node, as HOST:PORT. Repeat it for more.") var address: [Seed] = []
-    @Option(help: .advanced("The same as --address, for the Compose files and charts of earlier builds."))
-    var seed: [Seed] = []
     @Option(
         help: "The folder with ca.pem, and your certificate and key. The workspace links to it.",
         completion: .directory)
@@ -28,12 +26,11 @@ struct ClusterConnect: AsyncParsableCommand {
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
-        let addresses = address + seed
-        guard !addresses.isEmpty else { throw Failure.usage("missing: --address HOST:PORT, where a node listens") }
+        guard !address.isEmpty else { throw Failure.usage("missing: --address HOST:PORT, where a node listens") }
         let workspace = location.workspace
         let lock = try await WorkspaceLock(workspace, makesFolder: true)
         defer { lock.release() }
-        let topology = try await workspace.connect(to: addresses, certificates: certificates)
+        let topology = try await workspace.connect(to: address, certificates: certificates)
         let isOperator = FileStore.exists(workspace.certificates.key("operator"))
         output.render(
             ["cluster": "\(topology.cluster)", "workspace": workspace.root],

@@ -89,14 +89,11 @@ struct NewClusterOptions: ParsableArguments {
     @Option(help: "The level of the nodes' logs (default info).") var logLevel: Logger.Level?
     @Option(help: "The format of the nodes' logs (default text).") var logFormat: LogFormat?
 
-    /// The key under which a workspace stores `--cities`.
-    private static let storedCities = "--sites"
-
     /// The given flags that an existing cluster cannot change, with their values. That of a file is its text.
     private var fixedFlags: [String: String] {
         let values: [String: (any CustomStringConvertible)?] = [
             "--nodes": nodes, "--shards": shards, "--replicas": replicas,
-            Self.storedCities: cities.flatMap { SiteGrid($0) }?.description ?? cities,
+            "--cities": cities.flatMap { SiteGrid($0) }?.description ?? cities,
             "--participants": participants, "--gateways": gateways, "--retained-days": retainedDays,
             "--topology": topology.map { FileStore.read($0) ?? "" }, "--log-level": logLevel?.rawValue,
             "--log-format": logFormat?.rawValue, "--no-authorisation": noAuthorisation ? true : nil,
@@ -114,8 +111,7 @@ struct NewClusterOptions: ParsableArguments {
             "--replicas": topology?.placements.last?.nodes.count, "--participants": state.participants,
             "--gateways": state.gateways.count, "--retained-days": topology?.retainedDays,
         ].compactMapValues { $0?.description }
-        var others = fixedFlags.filter { ![state.flags?[$0.key], numbers[$0.key]].contains($0.value) }.keys.sorted()
-        others.replace([Self.storedCities], with: ["--cities"])
+        var others = fixedFlags.filter { ![state.flags[$0.key], numbers[$0.key]].contains($0.value) }.keys.sorted()
         if allowFaults == false, state.allowFaults { others.append("--no-allow-faults") }
         guard !others.isEmpty else { return }
         let differences = others.map { flag in numbers[flag].map { "\(flag) (it has \($0))" } ?? flag }
@@ -141,7 +137,7 @@ struct NewClusterOptions: ParsableArguments {
             let perMachine = nodesPerMachine ?? 1
             let nodes = nodes ?? 3 * perMachine
             plan = try TopologyPlan(
-                nodes: nodes, shards: shards ?? usualShards, replicas: replicas ?? (nodes < 3 ? 1 : 3), sites: cities,
+                nodes: nodes, shards: shards ?? usualShards, replicas: replicas ?? (nodes < 3 ? 1 : 3), cities: cities,
                 retainedDays: retainedDays ?? Limits.usualRetainedDays, nodesPerMachine: perMachine)
         }
         if let ports { try plan.setPorts(base: ports) }

@@ -40,7 +40,7 @@ struct ClusterInit: AsyncParsableCommand {
         }
         guard isNew else {
             throw Failure(
-                .alreadyFounded,
+                .alreadyBootstrapped,
                 "the cluster exists, and is bootstrapped only once. Nothing was changed. A node on an empty disk joins "
                     + "by itself. If all disks are lost, 'admin restore' goes on from a backup, and "
                     + "'suanpan cluster create' makes a new cluster with another id")

@@ -132,8 +132,6 @@ struct ClusterUp: AsyncParsableCommand {
     /// Starts what does not run, prints the status, and returns the exit code.
     private func bringUp(_ supervisor: SupervisorClient) async throws -> Int32 {
         if cluster.cardLink { try workspace.addCardLink() }
-        // An older workspace lacks the file. A full disk must not keep the cluster from starting.
-        try? workspace.ignoreInGit()
         try await supervisor.up()
         if let host = try workspace.supervision()?.gatewayHost, let first = try workspace.state().gateways.first {
             Terminal.note("for other containers, the gateway is \(host.url(port: first.port)), on \(host.address)")
@@ -144,7 +142,10 @@ struct ClusterUp: AsyncParsableCommand {
         if output.json { await page.start(supervisor, report: Terminal.note) }
         let document = StatusDocument(status: status, workspace: workspace)
         Terminal.out(output.json ? JSON.text(document) : status.table(in: workspace))
-        if !output.json { await page.start(supervisor, report: Terminal.out) }
+        if !output.json {
+            if status.health.level == .healthy { Terminal.out("\n\(try workspace.topology().survival)\n") }
+            await page.start(supervisor, report: Terminal.out)
+        }
         if status.health.level == .down { return ExitStatus.down }
         // Without the banks, most payments would time out.
         return status.banks?.isReady == false ? ExitStatus.degraded : ExitStatus.ok

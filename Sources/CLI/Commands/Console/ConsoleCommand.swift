@@ -36,7 +36,7 @@ struct ConsoleCommand: AsyncParsableCommand {
         try Self.check(host: host, of: "--host")
         let workspace = location.workspace
         let supervises = workspace.admin.processes == nil && !readOnly
-        let source = ClusterSource(workspace) { try await workspace.loadConfiguration(plan: $0) }
+        let source = LiveConsoleSource(workspace) { try await workspace.loadConfiguration(plan: $0) }
         try await untilInterrupted { [host, port, readOnly] in
             let server = try await Self.listen(source, host: host, port: port, isReadOnly: readOnly)
             Terminal.out(server.address)
@@ -70,7 +70,7 @@ struct ConsoleCommand: AsyncParsableCommand {
 
     /// Unless the user has chosen the port, any free one serves if another cluster's console has the usual one.
     private static func listen(
-        _ source: ClusterSource, host: String, port: Int?, isReadOnly: Bool
+        _ source: LiveConsoleSource, host: String, port: Int?, isReadOnly: Bool
     ) async throws -> ConsoleServer {
         do {
             return try await ConsoleServer(source: source, host: host, port: port ?? usualPort, isReadOnly: isReadOnly)

@@ -61,7 +61,7 @@ struct LoadCommand: AsyncParsableCommand {
     @Option(
         help: .advanced(
             "Who is credited: mix, inside (on the debtor's shard) or across (on another one), over all participants."))
-    var credits = LoadCredits.mixed
+    var credits = LoadCredits.mix
     @Option(
         name: .customLong("for"), in: DurationOption(argument: "1ms")!...DurationOption(argument: "2400h")!,
         help: "How long, as in 5m. Default: until the steps end. A last rate without a time lasts 30s.")
@@ -78,7 +78,7 @@ struct LoadCommand: AsyncParsableCommand {
             Which payments the debtor's bank authorises: mix (those that --mix says), always or never. If the cluster \
             has no simulated banks, first start 'suanpan simulate bank'.
             """))
-    var authorise = LoadAuthorisations.mixed
+    var authorise = LoadAuthorisations.mix
     @OptionGroup var resuming: PayerOptions
     @Option(
         help: """
@@ -208,7 +208,7 @@ struct LoadCommand: AsyncParsableCommand {
 
     /// Plays the banks of a cluster on other machines. Whoever chooses the mix may have other banks, which these would
     /// contradict.
-    private func startBanks(for load: LoadConfiguration) async throws -> BankShift? {
+    private func startBanks(for load: LoadConfiguration) async throws -> RunningBanks? {
         let workspace = location.workspace
         guard load.mix == .clearing, workspace.admin.processes == nil else { return nil }
         guard mix == nil else {
@@ -221,7 +221,7 @@ struct LoadCommand: AsyncParsableCommand {
         banks.behaviour = .usual
         banks.behaviour.declinesOnlyLoad = true
         banks.testAccounts = TestAccountTokens(key: try workspace.accountKey())
-        return try await BankShift.begin(banks)
+        return try await RunningBanks.begin(banks)
     }
 
     /// The mix that suits a cluster. Says which one it is, and why.

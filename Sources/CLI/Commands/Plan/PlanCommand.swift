@@ -3,6 +3,7 @@ import SuanpanClearingModel
 import SuanpanClient
 import SuanpanCommandSupport
 import SuanpanExperiments
+import SuanpanFaults
 import SuanpanSupervisor
 import SuanpanText
 import SuanpanWorkload

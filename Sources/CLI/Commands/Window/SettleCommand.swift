@@ -64,7 +64,7 @@ struct SettleCommand: AsyncParsableCommand {
             if difference.digestText == confirm?.lowercased() { return true }
             if let confirm { Terminal.note("the difference is another one than \(confirm):") }
             let names = await ParticipantNames(of: difference.positions.map(\.participant), in: location.workspace)
-            output.render(ShownDifference(difference), text: difference.text(names))
+            output.render(["difference": difference], text: difference.text(names))
             return false
         }
         try await untilInterrupted { [settler] in
@@ -84,12 +84,6 @@ struct SettleCommand: AsyncParsableCommand {
             }
         }
     }
-}
-
-private struct ShownDifference: Encodable {
-    let difference: CentralBank.Difference
-
-    init(_ difference: CentralBank.Difference) { self.difference = difference }
 }
 
 extension CentralBank.Difference {

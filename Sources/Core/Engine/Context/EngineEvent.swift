@@ -70,8 +70,7 @@ package struct EngineEvent: Sendable {
         case unsafeRecovery = "unsafe_recovery"
         case epochBegins = "epoch_begins"
         case logEnded = "log_ended_at_hole"
-        /// The raw value is the released name of the event.
-        case directoryResynced = "directory_recalled"
+        case directoryResynced = "directory_resynced"
         case replicaBarred = "replica_barred"
         case oldImage = "disk_copied_back"
         case stateMismatch = "state_mismatch"

@@ -35,15 +35,16 @@ package struct EngineMetrics: Sendable {
     package internal(set) var expiredFrames: UInt64 = 0
     package internal(set) var commitTime = DurationHistogram()
     package internal(set) var failoverTime = DurationHistogram()
-    /// Decisions by outcome code, and by status code. Each decision is counted in both lists.
+    /// New decisions by outcome code. A retry only learns of an earlier decision, so it does not count.
     package var outcomes = [UInt64](repeating: 0, count: 256)
+    /// Replies to submitted records by status code, those to retries too.
     package var statuses = [UInt64](repeating: 0, count: 256)
     /// Refused requests, by `RefusalCode`.
     package var refused = [UInt64](repeating: 0, count: 256)
 
     mutating func count(_ decisions: ArraySlice<Decision>) {
         for decision in decisions {
-            outcomes[Int(decision.outcomeCode)] += 1
+            if decision.statusCode == SubmitStatus.decided.rawValue { outcomes[Int(decision.outcomeCode)] += 1 }
             statuses[Int(decision.statusCode)] += 1
         }
     }

@@ -124,8 +124,9 @@ final class Links: NodePart {
         _ decisions: ArraySlice<Decision>, _ type: FrameType, of shard: ShardID, delay: UInt16 = 0,
         to requests: some Collection<PendingRequest>
     ) {
-        guard let first = requests.first, let connection = connections[first.reply.connection] else { return }
+        // A decision counts even if its sender has gone, because the sender's retry will not count.
         if type == .submitReply { context.metrics.count(decisions) }
+        guard let first = requests.first, let connection = connections[first.reply.connection] else { return }
         connection.output.write { writer in
             decisions.withUnsafeBufferPointer { all in
                 var rest = all[...]

@@ -234,7 +234,7 @@ package final class Newcomer {
                 admission.map.topology.cluster == cluster, continuesHistory(admission)
             else { return }
             begin(as: admission.replica, admission.map)
-        case (.client, .found) where !isBusy: serve(try BootstrapRequest.decode(body), header.request, connection)
+        case (.client, .bootstrap) where !isBusy: serve(try BootstrapRequest.decode(body), header.request, connection)
         case (.client, .recovery) where !isBusy && identity == nil:
             serve(try RecoveryRequest.decode(body), header.request, connection)
         case (.client, _) where header.type != .goodbye: send(unavailable, request: header.request, on: connection)

@@ -23,7 +23,10 @@ extension Engine {
             // Payments
             Meter("suanpan_submitted_records_total", "Records admitted to a log entry.", \.metrics.submittedRecords),
             Meter("suanpan_applied_records_total", "Records applied, as leader or follower.", \.metrics.appliedRecords),
-            Meter("suanpan_decisions_total", "Decisions on submitted records, by outcome.", by: ["outcome"]) {
+            Meter(
+                "suanpan_decisions_total", "Decisions on submitted records, by outcome. A retry does not count.",
+                by: ["outcome"]
+            ) {
                 engine, page in
                 for outcome in Outcome.allCases {
                     page.add(engine.metrics.outcomes[Int(outcome.rawValue)], outcome.name)

@@ -24,7 +24,7 @@ package struct OpenCheckpoint: Sendable {
 extension NodeLog {
     /// The checkpoints of a shard, newest first. Each of them had an undamaged header at the start, or was written
     /// later.
-    package func checkpoints(of shard: ShardID) -> [CheckpointInfo] { logs[slot(shard)].checkpoints.infos }
+    package func checkpoints(of shard: ShardID) -> [CheckpointInfo] { logs[shardPosition(shard)].checkpoints.infos }
 
     /// Writes a checkpoint to a temporary file, syncs the file, and then gives it the final name. Ends with the event
     /// `.checkpointDurable` or `.checkpointFailed`.
@@ -36,29 +36,29 @@ extension NodeLog {
         shard: ShardID, at head: SnapshotHead, content: CheckpointContent, ops: inout [DiskOperation]
     ) {
         defer { disk.drain(to: &ops) }
-        logs[slot(shard)].checkpoints.write(content, at: head, &disk)
+        logs[shardPosition(shard)].checkpoints.write(content, at: head, &disk)
     }
 
     /// Keeps the last checkpoint before each of these entries, in place of those that were kept so far. Returns the
     /// first entry that a replay needs to reach all of them from a checkpoint.
     @discardableResult
     package mutating func keepCheckpoints(of shard: ShardID, before entries: [LogIndex]) -> LogIndex? {
-        let slot = slot(shard)
-        logs[slot].checkpoints.keptBefore = entries
-        return entries.map { logs[slot].checkpoints.last(before: $0)?.index.next ?? $0 }.min()
+        let shardPosition = shardPosition(shard)
+        logs[shardPosition].checkpoints.keptBefore = entries
+        return entries.map { logs[shardPosition].checkpoints.last(before: $0)?.index.next ?? $0 }.min()
     }
 
     /// Reads the newest checkpoint that can be read. Ends with the event `.checkpointLoaded`. Before that,
     /// an event `.checkpointDamaged` comes for each file that cannot be read.
     package mutating func loadCheckpoint(shard: ShardID, ops: inout [DiskOperation], events: inout [LogEvent]) {
         defer { disk.drain(to: &ops) }
-        logs[slot(shard)].checkpoints.read(isOutline: false, &disk, &events)
+        logs[shardPosition(shard)].checkpoints.read(isOutline: false, &disk, &events)
     }
 
     /// Removes all checkpoints of a shard. None may be in use.
     package mutating func removeCheckpoints(of shard: ShardID, ops: inout [DiskOperation]) {
         defer { disk.drain(to: &ops) }
-        logs[slot(shard)].checkpoints.removeAll(&disk)
+        logs[shardPosition(shard)].checkpoints.removeAll(&disk)
     }
 
     /// Finds the checkpoint at `index`, or else the newest one with an undamaged header. Keeps its file until
@@ -67,7 +67,7 @@ extension NodeLog {
         shard: ShardID, at index: LogIndex? = nil, ops: inout [DiskOperation], events: inout [LogEvent]
     ) {
         defer { disk.drain(to: &ops) }
-        logs[slot(shard)].checkpoints.read(at: index, isOutline: true, &disk, &events)
+        logs[shardPosition(shard)].checkpoints.read(at: index, isOutline: true, &disk, &events)
     }
 
     /// Reads a piece of a section of the open checkpoint, and does not check the bytes. Ends with the event
@@ -76,13 +76,14 @@ extension NodeLog {
         _ section: CheckpointSection, offset: UInt64, count: Int, token: UInt64, ops: inout [DiskOperation]
     ) {
         defer { disk.drain(to: &ops) }
-        logs[slot(section.shard)].checkpoints.readPiece(section, offset: offset, count: count, token: token, &disk)
+        logs[shardPosition(section.shard)].checkpoints.readPiece(
+            section, offset: offset, count: count, token: token, &disk)
     }
 
     /// Releases the shard's open checkpoint, so its files may be removed.
     package mutating func closeCheckpoint(shard: ShardID, ops: inout [DiskOperation]) {
         defer { disk.drain(to: &ops) }
-        logs[slot(shard)].checkpoints.close(&disk)
+        logs[shardPosition(shard)].checkpoints.close(&disk)
     }
 
     /// Stops using the open checkpoint, because it is damaged. Sends the event `.checkpointDamaged`.
@@ -90,7 +91,7 @@ extension NodeLog {
         _ section: CheckpointSection, ops: inout [DiskOperation], events: inout [LogEvent]
     ) {
         defer { disk.drain(to: &ops) }
-        logs[slot(section.shard)].checkpoints.distrust(section.index, &disk, &events)
+        logs[shardPosition(section.shard)].checkpoints.distrust(section.index, &disk, &events)
     }
 }
 
@@ -128,7 +129,7 @@ extension NodeLog {
         defer { disk.drain(to: &ops) }
         guard let snapshot, snapshot.hasAllBytes else { preconditionFailure("the end of no snapshot, or of a part") }
         self.snapshot = nil
-        logs[slot(snapshot.shard)].checkpoints.complete(snapshot, at: head, version: version, &disk)
+        logs[shardPosition(snapshot.shard)].checkpoints.complete(snapshot, at: head, version: version, &disk)
     }
 
     /// Gives up the unfinished snapshot, and removes its file.

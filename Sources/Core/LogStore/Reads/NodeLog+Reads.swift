@@ -72,12 +72,12 @@ extension NodeLog {
     private mutating func readEntries(
         _ read: ReadRequest, _ from: LogIndex, maxBytes: Int, _ events: inout [LogEvent]
     ) {
-        let slot = slot(read.shard)
+        let shardPosition = shardPosition(read.shard)
         if let entries = staged.entries(of: read.shard, from: from, maxBytes: maxBytes) {
             return events.append(.entries(token: read.token, entries))
         }
-        guard let extent = logs[slot].index.find(from) else {
-            let isHole = from > logs[slot].written.start.index && from <= logs[slot].written.last
+        guard let extent = logs[shardPosition].index.find(from) else {
+            let isHole = from > logs[shardPosition].written.start.index && from <= logs[shardPosition].written.last
             return events.append(.readFailed(token: read.token, isHole ? .damaged : .notFound))
         }
         guard let table = table(of: extent, for: read) else { return wait(read, for: extent.segment) }
@@ -87,7 +87,9 @@ extension NodeLog {
         // A follower gets a whole read at once, and needs a sync for every `FileFormat.maximumBatchPayloads` entries.
         // Its other shards wait behind these syncs, so a limit in bytes alone is not enough for small entries.
         let maximumEntries = 512
-        while index <= extent.last, index - from < maximumEntries, let ref = table.find(slot: slot, index: index) {
+        while index <= extent.last, index - from < maximumEntries,
+            let ref = table.find(shardPosition: shardPosition, index: index)
+        {
             bytes += Int(ref.length)
             if !parts.isEmpty, bytes > maxBytes { break }
             Self.addPart(ref, &parts)
@@ -103,14 +105,14 @@ extension NodeLog {
     private mutating func readPast(
         _ read: ReadRequest, _ ordinal: Ordinal, maxBytes: Int, _ events: inout [LogEvent]
     ) {
-        let slot = slot(read.shard)
+        let shardPosition = shardPosition(read.shard)
         var found = staged.entry(of: read.shard, with: ordinal)?.index
-        var later = logs[slot].index.first(after: ordinal) ?? staged.first(of: read.shard, after: ordinal)
-        for extent in logs[slot].index.candidates(ordinal) where found == nil {
+        var later = logs[shardPosition].index.first(after: ordinal) ?? staged.first(of: read.shard, after: ordinal)
+        for extent in logs[shardPosition].index.candidates(ordinal) where found == nil {
             guard let table = table(of: extent, for: read) else { return wait(read, for: extent.segment) }
-            found = table.find(slot: slot, ordinal: ordinal, in: extent)?.index
+            found = table.find(shardPosition: shardPosition, ordinal: ordinal, in: extent)?.index
             // Damage may have removed the payment from the front of this extent.
-            later = table.first(slot: slot, after: ordinal, in: extent) ?? later
+            later = table.first(shardPosition: shardPosition, after: ordinal, in: extent) ?? later
         }
         guard let from = found ?? later else {
             return events.append(.readFailed(token: read.token, .notFound))
@@ -134,7 +136,7 @@ extension NodeLog {
     private mutating func finishEntries(_ job: ReadJob, _ events: inout [LogEvent]) {
         var entries: [RaftEntry] = []
         var failure = ReadFailure.notFound
-        let tail = logs[slot(job.request.shard)].tail
+        let tail = logs[shardPosition(job.request.shard)].tail
         reading: for part in job.parts {
             for ref in part.refs {
                 // The entry was truncated during the read, and perhaps replaced.
@@ -162,9 +164,9 @@ extension NodeLog {
 
     /// Makes a hole of an entry that cannot be read back.
     mutating func found(damaged ref: EntryRef, of shard: ShardID, in segment: UInt64, _ events: inout [LogEvent]) {
-        let slot = slot(shard)
-        if logs[slot].index.find(ref.index)?.segment == segment {
-            logs[slot].lose(IndexRange(from: ref.index, through: ref.index))
+        let shardPosition = shardPosition(shard)
+        if logs[shardPosition].index.find(ref.index)?.segment == segment {
+            logs[shardPosition].lose(IndexRange(from: ref.index, through: ref.index))
         }
         events.append(
             .damaged(shard, from: ref.index, through: ref.index, file: .segment(segment), offset: Int(ref.offset)))
@@ -181,15 +183,15 @@ extension NodeLog {
             events.append(.readFailed(token: read.token, .notFound))
             return false
         }
-        let slot = slot(read.shard)
+        let shardPosition = shardPosition(read.shard)
         if let entry = staged.entry(of: read.shard, with: ordinal) {
             take(ordinals, of: entry.index, entry.payload, for: read, &events)
             return false
         }
-        for extent in logs[slot].index.candidates(ordinal) {
+        for extent in logs[shardPosition].index.candidates(ordinal) {
             var found = read.searched?.segment == extent.segment ? read.searched?.ref : nil
             if let table = table(of: extent, for: read) {
-                found = table.find(slot: slot, ordinal: ordinal, in: extent)
+                found = table.find(shardPosition: shardPosition, ordinal: ordinal, in: extent)
             } else if found == nil {
                 search(ordinal, in: extent, for: read)
                 return false

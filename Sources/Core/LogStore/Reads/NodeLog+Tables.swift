@@ -19,15 +19,17 @@ extension NodeLog {
         if let entry = staged.entries(of: shard, from: index, maxBytes: 0)?.first {
             return .found(entry.term, checksum: entry.payload.checksum)
         }
-        let slot = slot(shard)
-        guard let extent = logs[slot].index.find(index) else { return .notFound }
-        let result = segments.lookUp(.init(segment: extent.segment, slot: slot, index: index))
+        let shardPosition = shardPosition(shard)
+        guard let extent = logs[shardPosition].index.find(index) else { return .notFound }
+        let result = segments.lookUp(.init(segment: extent.segment, shardPosition: shardPosition, index: index))
         if result == .loading {
             loadTable(of: extent.segment)
             disk.drain(to: &ops)
         }
         // A staged log record may have replaced the entry.
-        if case .found(let term, _) = result, logs[slot].tail.term(at: index) ?? term != term { return .notFound }
+        if case .found(let term, _) = result, logs[shardPosition].tail.term(at: index) ?? term != term {
+            return .notFound
+        }
         return result
     }
 
@@ -73,7 +75,7 @@ extension NodeLog {
         guard read.searched == nil, let info = segments.info(of: extent.segment), info.isPlain,
             let rows = info.footer?.recordCount, rows > options.searchedRows
         else { return wait(read, for: extent.segment) }
-        let ordinals = (extent.firstOrdinal, logs[slot(read.shard)].index.floor(after: extent.last))
+        let ordinals = (extent.firstOrdinal, logs[shardPosition(read.shard)].index.floor(after: extent.last))
         let search = TableSearch(
             segment: extent.segment, ordinal: ordinal.rawValue, rows: 0..<rows, ordinals: ordinals,
             windowRows: options.searchedRows)
@@ -122,12 +124,13 @@ extension NodeLog {
 
     /// Makes holes of all entries of a segment, because of damage at this offset.
     mutating func loseEntries(of segment: UInt64, at offset: Int, _ events: inout [LogEvent]) {
-        for slot in shards.indices {
-            for extent in logs[slot].index.extents where extent.segment == segment {
-                logs[slot].lose(IndexRange(from: extent.first, through: extent.last))
+        for shardPosition in shards.indices {
+            for extent in logs[shardPosition].index.extents where extent.segment == segment {
+                logs[shardPosition].lose(IndexRange(from: extent.first, through: extent.last))
                 events.append(
                     .damaged(
-                        shards[slot], from: extent.first, through: extent.last, file: .segment(segment), offset: offset)
+                        shards[shardPosition], from: extent.first, through: extent.last, file: .segment(segment),
+                        offset: offset)
                 )
             }
         }

@@ -40,23 +40,24 @@ final class LogReplay {
     private var isGenerationKnown = false
 
     private let owner: NodeIdentity
-    private let slots: ShardSlots
+    private let shardPositions: ShardPositions
     private var step = Step.listing
     /// The files that log replay still has to read, in order. The first of them is being read now.
     private var checkpointFiles: [(shard: ShardID, index: LogIndex, size: UInt64)] = []
     private var segmentFiles: [(number: UInt64, size: Int)] = []
     private var temporaryFiles: [FileName] = []
     private var reader: SegmentReader?
-    private var memberships: [(slot: Int, found: FoundMembership)] = []
+    private var memberships: [(shardPosition: Int, found: FoundMembership)] = []
     private var damages: [LogEvent] = []
     private lazy var newestCheckpoints = Dictionary(
         uniqueKeysWithValues: shards.map { ($0.shard, $0.checkpoints.infos.first?.index ?? .zero) })
 
     init(
-        owner: NodeIdentity, shards: [ShardID], slots: ShardSlots, segments: SegmentCatalog, _ disk: inout DiskRequests
+        owner: NodeIdentity, shards: [ShardID], shardPositions: ShardPositions, segments: SegmentCatalog,
+        _ disk: inout DiskRequests
     ) {
         self.owner = owner
-        self.slots = slots
+        self.shardPositions = shardPositions
         self.shards = shards.map { ShardReplay($0, cluster: owner.cluster) }
         self.segments = segments
         disk.emit(.list, .read, .recovery)
@@ -81,10 +82,10 @@ final class LogReplay {
         case .segment: if let content = try reader?.take(bytes, &disk) { takeSegment(content, &disk) }
         case .cleaning: finish()
         case .memberships:
-            let (slot, found) = memberships.removeFirst()
+            let (shardPosition, found) = memberships.removeFirst()
             let isIntact =
                 bytes?.count == Int(found.header.payloadLength) && bytes?.checksum == found.header.payloadChecksum
-            shards[slot].take(found, isIntact ? bytes : nil)
+            shards[shardPosition].take(found, isIntact ? bytes : nil)
             readMembership(&disk)
         }
     }
@@ -99,7 +100,7 @@ final class LogReplay {
             switch file.name {
             case .segment(let number): segmentFiles.append((number, Int(file.size)))
             case .checkpoint(let shard, let index):
-                if slots[shard] != nil { checkpointFiles.append((shard, index, file.size)) }
+                if shardPositions[shard] != nil { checkpointFiles.append((shard, index, file.size)) }
             case .spareSegment: spareSize = Int(file.size)
             case .checkpointTemporary, .snapshotIncoming, .identityTemporary: temporaryFiles.append(file.name)
             case .run(let name): try RecoveryError.check(name.version, of: file.name)
@@ -150,9 +151,9 @@ final class LogReplay {
         let (shard, index, size) = checkpointFiles.removeFirst()
         try RecoveryError.check(CheckpointHeader.version(in: bytes.bytes), of: .checkpoint(shard, index))
         if let header = CheckpointHeader(bytes.bytes, cluster: owner.cluster, shard: shard, index: index),
-            header.sections.allSatisfy({ $0.offset + $0.length <= size }), let slot = slots[shard]
+            header.sections.allSatisfy({ $0.offset + $0.length <= size }), let shardPosition = shardPositions[shard]
         {
-            shards[slot].checkpoints.found(header.info)
+            shards[shardPosition].checkpoints.found(header.info)
         } else {
             damages.append(.checkpointDamaged(shard, index))
         }
@@ -193,9 +194,9 @@ final class LogReplay {
         switch content {
         case .summary(let summary, let footer):
             for row in summary.rows {
-                guard let slot = slots[row.shard] else { continue }
-                segments.add(row, slot: slot, isReadable: !row.isUnreadable, last: row.lastOfStretch)
-                shards[slot].take(stretch: row, segment: number)
+                guard let shardPosition = shardPositions[row.shard] else { continue }
+                segments.add(row, shardPosition: shardPosition, isReadable: !row.isUnreadable, last: row.lastOfStretch)
+                shards[shardPosition].take(stretch: row, segment: number)
             }
             seal(footer)
         case .table(let records, let footer):
@@ -234,14 +235,14 @@ final class LogReplay {
     private func replay(_ item: LogItem, segment: UInt64) {
         switch item {
         case .record(let record):
-            guard let slot = slots[record.header.shard] else { return }
-            segments.add(record.header, slot: slot, isReadable: record.isIntact)
-            shards[slot].take(record, segment: segment)
+            guard let shardPosition = shardPositions[record.header.shard] else { return }
+            segments.add(record.header, shardPosition: shardPosition, isReadable: record.isIntact)
+            shards[shardPosition].take(record, segment: segment)
         case .damage(let offset, let damaged, let hardDamaged):
-            for slot in shards.indices where damaged.contains(shards[slot].shard) {
-                shards[slot].lost(
+            for shardPosition in shards.indices where damaged.contains(shards[shardPosition].shard) {
+                shards[shardPosition].lost(
                     at: LogAddress(segment: segment, offset: offset),
-                    withHardState: hardDamaged.contains(shards[slot].shard))
+                    withHardState: hardDamaged.contains(shards[shardPosition].shard))
             }
         }
     }
@@ -249,7 +250,9 @@ final class LogReplay {
     // MARK: - Memberships and the result
 
     private func readMemberships(_ disk: inout DiskRequests) {
-        for slot in shards.indices { memberships += shards[slot].takeMemberships().map { (slot, $0) } }
+        for shardPosition in shards.indices {
+            memberships += shards[shardPosition].takeMemberships().map { (shardPosition, $0) }
+        }
         readMembership(&disk)
     }
 
@@ -269,7 +272,7 @@ final class LogReplay {
     }
 
     private func finish() {
-        for slot in shards.indices { shards[slot].finishReplay() }
+        for shardPosition in shards.indices { shards[shardPosition].finishReplay() }
         let recovered = shards.map(\.recovered)
         events = damages + zip(shards, recovered).flatMap { $0.damages($1.holes) }
         events?.append(.recovered(recovered))

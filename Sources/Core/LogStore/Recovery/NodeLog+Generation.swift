@@ -34,7 +34,8 @@ extension NodeLog {
         defer { disk.drain(to: &ops) }
         guard case .closed = phase else { preconditionFailure("recovered twice") }
         requiredVersion = version
-        phase = .reading(LogReplay(owner: owner, shards: shards, slots: slots, segments: segments, &disk))
+        phase = .reading(
+            LogReplay(owner: owner, shards: shards, shardPositions: shardPositions, segments: segments, &disk))
     }
 
     mutating func recoveryStep(_ result: DiskCompletion.Result, _ events: inout [LogEvent]) {

@@ -28,24 +28,24 @@ extension NodeLog {
         defer { disk.drain(to: &ops) }
         guard isRunning, expiry == nil, roll == .none, active.opening == 0 else { return }
         var keep: [LogIndex?] = shards.map { _ in .zero }
-        for (shard, from) in retained { keep[slot(shard)] = from }
+        for (shard, from) in retained { keep[shardPosition(shard)] = from }
         let unneeded = segments.infos.dropLast().prefix { info in
             info.isSealed
-                && shards.indices.allSatisfy { slot in
-                    let highest = info.highest[slot]
-                    guard highest > .zero, let kept = keep[slot] else { return true }
+                && shards.indices.allSatisfy { shardPosition in
+                    let highest = info.highest[shardPosition]
+                    guard highest > .zero, let kept = keep[shardPosition] else { return true }
                     guard highest < kept else { return false }
-                    let checkpoints = logs[slot].checkpoints.infos
+                    let checkpoints = logs[shardPosition].checkpoints.infos
                     return checkpoints.count >= 2 && highest <= checkpoints[1].index
                 }
         }
         guard let through = unneeded.last?.number else { return }
-        for slot in shards.indices {
-            let gone = unneeded.map { $0.highest[slot] }.max() ?? .zero
-            let tail = logs[slot].tail
+        for shardPosition in shards.indices {
+            let gone = unneeded.map { $0.highest[shardPosition] }.max() ?? .zero
+            let tail = logs[shardPosition].tail
             guard gone > tail.start.index, let term = tail.term(at: gone) else { continue }
-            appendLogStart(shard: shards[slot], index: gone, term: term, membership: tail.membership(at: gone))
-            events.append(.logStartMoved(shards[slot], index: gone, term: term))
+            appendLogStart(shard: shards[shardPosition], index: gone, term: term, membership: tail.membership(at: gone))
+            events.append(.logStartMoved(shards[shardPosition], index: gone, term: term))
         }
         expiry = Expiry(through: through, after: staged.through)
         flush()
@@ -58,7 +58,7 @@ extension NodeLog {
             batches.synced.segment == active.number
         else { return }
         self.expiry?.isRemoving = true
-        for slot in shards.indices { logs[slot].index.expire(through: expiry.through) }
+        for shardPosition in shards.indices { logs[shardPosition].index.expire(through: expiry.through) }
         // Remove the oldest file first. Then the remaining segments have no gap if the node crashes in between.
         for info in segments.infos where info.number <= expiry.through {
             disk.emit(.remove(.segment(info.number)), .background, .ignore)

@@ -26,7 +26,7 @@ struct SegmentCatalog {
     /// An entry in the table of a segment.
     struct Row: Equatable {
         var segment: UInt64
-        var slot: Int
+        var shardPosition: Int
         var index: LogIndex
     }
 
@@ -43,19 +43,19 @@ struct SegmentCatalog {
     /// the caller asks again.
     private var wantedRows: [Row] = []
     private var foundRows: [(row: Row, ref: EntryRef?)] = []
-    private let slots: ShardSlots
+    private let shardPositions: ShardPositions
     let options: NodeLog.Options
 
-    init(slots: ShardSlots, options: NodeLog.Options) {
-        self.slots = slots
+    init(shardPositions: ShardPositions, options: NodeLog.Options) {
+        self.shardPositions = shardPositions
         self.options = options
     }
 
     /// Adds a newer segment, which has no records yet. `keepsTable` is false if `add` will not get all of them.
     mutating func open(_ number: UInt64, size: Int, keepsTable: Bool = true) {
-        let highest = Array(repeating: LogIndex.zero, count: slots.count)
+        let highest = Array(repeating: LogIndex.zero, count: shardPositions.count)
         infos.append(SegmentInfo(number: number, size: size, fileSize: size, highest: highest, isSealed: false))
-        if keepsTable { tables[number] = SegmentTable(shardCount: slots.count) }
+        if keepsTable { tables[number] = SegmentTable(shardCount: shardPositions.count) }
         if let old = infos.dropLast(recent).last, old.footer != nil, !loaded.contains(old.number) {
             tables[old.number] = nil
         }
@@ -63,11 +63,11 @@ struct SegmentCatalog {
 
     /// Adds a log record to the newest segment. `isReadable` says whether the payload can be read back. `last` is the
     /// last entry that a row of a summary stands for.
-    mutating func add(_ record: RecordHeader, slot: Int, isReadable: Bool = true, last: LogIndex? = nil) {
+    mutating func add(_ record: RecordHeader, shardPosition: Int, isReadable: Bool = true, last: LogIndex? = nil) {
         let newest = infos.count - 1
-        let highest = infos[newest].highest[slot]
-        if isReadable { tables[infos[newest].number]?.add(record, slot: slot) }
-        if record.isEntry { infos[newest].highest[slot] = max(highest, last ?? record.index) }
+        let highest = infos[newest].highest[shardPosition]
+        if isReadable { tables[infos[newest].number]?.add(record, shardPosition: shardPosition) }
+        if record.isEntry { infos[newest].highest[shardPosition] = max(highest, last ?? record.index) }
         let isPlain =
             record.kind == .hardState || record.kind == .logStart || record.kind == .entry && record.index > highest
         if !isPlain || !isReadable { infos[newest].isPlain = false }
@@ -113,7 +113,9 @@ struct SegmentCatalog {
 
     /// After `.loading`, the caller must load the segment's table.
     mutating func lookUp(_ row: Row) -> EntryLookUp {
-        if let table = use(row.segment) { return EntryLookUp(table.find(slot: row.slot, index: row.index)) }
+        if let table = use(row.segment) {
+            return EntryLookUp(table.find(shardPosition: row.shardPosition, index: row.index))
+        }
         if let found = foundRows.last(where: { $0.row == row }) { return EntryLookUp(found.ref) }
         if !wantedRows.contains(row) { wantedRows.append(row) }
         return .loading
@@ -124,9 +126,11 @@ struct SegmentCatalog {
         guard slab.checksum == info(of: segment)?.footer?.tableChecksum,
             let records = SegmentTable.records(in: slab.bytes)
         else { return nil }
-        let table = SegmentTable(shardCount: slots.count)
+        let table = SegmentTable(shardCount: shardPositions.count)
         for record in records {
-            if !record.isUnreadable, let slot = slots[record.shard] { table.add(record, slot: slot) }
+            if !record.isUnreadable, let shardPosition = shardPositions[record.shard] {
+                table.add(record, shardPosition: shardPosition)
+            }
         }
         return table
     }
@@ -135,9 +139,9 @@ struct SegmentCatalog {
     mutating func keepTable(of segment: UInt64, _ body: DiskCompletion.Result) -> Bool {
         guard case .bytes(let slab) = body, let table = table(of: segment, in: slab) else { return false }
         foundRows += wantedRows.filter { $0.segment == segment }.map {
-            ($0, table.find(slot: $0.slot, index: $0.index))
+            ($0, table.find(shardPosition: $0.shardPosition, index: $0.index))
         }
-        foundRows = foundRows.suffix(Self.foundRowsPerShard * slots.count)
+        foundRows = foundRows.suffix(Self.foundRowsPerShard * shardPositions.count)
         wantedRows.removeAll { $0.segment == segment }
         tables[segment] = table
         loaded.append(segment)

@@ -18,47 +18,50 @@ final class SegmentTable {
     }
 
     /// Adds the next log record in log order.
-    func add(_ record: RecordHeader, slot: Int) {
+    func add(_ record: RecordHeader, shardPosition: Int) {
         switch record.kind {
         case .entry:
-            cut(slot, from: record.index)
-            refs[slot].append(ref(record, slot, after: refs[slot].count))
+            cut(shardPosition, from: record.index)
+            refs[shardPosition].append(ref(record, shardPosition, after: refs[shardPosition].count))
         case .repair:
-            let at = position(slot, record.index)
-            if at < refs[slot].count, refs[slot][at].index == record.index {
-                refs[slot][at] = ref(record, slot, after: at)
+            let at = position(shardPosition, record.index)
+            if at < refs[shardPosition].count, refs[shardPosition][at].index == record.index {
+                refs[shardPosition][at] = ref(record, shardPosition, after: at)
             } else {
-                refs[slot].insert(ref(record, slot, after: at), at: at)
+                refs[shardPosition].insert(ref(record, shardPosition, after: at), at: at)
             }
-        case .truncation: cut(slot, from: record.index)
+        case .truncation: cut(shardPosition, from: record.index)
         case .hardState, .logStart, .lost: break
         }
     }
 
     /// An entry without payments gets the ordinal that comes after the entry before it. So the ordinals are in
     /// ascending order, and a binary search can use them.
-    private func ref(_ record: RecordHeader, _ slot: Int, after at: Int) -> EntryRef {
+    private func ref(_ record: RecordHeader, _ shardPosition: Int, after at: Int) -> EntryRef {
         var ref = EntryRef(record)
         if ref.recordCount == 0, at > 0 {
-            ref.firstOrdinal = refs[slot][at - 1].endOrdinal
+            ref.firstOrdinal = refs[shardPosition][at - 1].endOrdinal
         }
         return ref
     }
 
-    private func cut(_ slot: Int, from index: LogIndex) {
-        while let last = refs[slot].last, last.index >= index { refs[slot].removeLast() }
+    private func cut(_ shardPosition: Int, from index: LogIndex) {
+        while let last = refs[shardPosition].last, last.index >= index { refs[shardPosition].removeLast() }
     }
 
-    private func position(_ slot: Int, _ index: LogIndex) -> Int { refs[slot].partitionPoint { $0.index < index } }
+    private func position(_ shardPosition: Int, _ index: LogIndex) -> Int {
+        refs[shardPosition].partitionPoint { $0.index < index }
+    }
 
-    func find(slot: Int, index: LogIndex) -> EntryRef? {
-        let at = position(slot, index)
-        return at < refs[slot].count && refs[slot][at].index == index ? refs[slot][at] : nil
+    func find(shardPosition: Int, index: LogIndex) -> EntryRef? {
+        let at = position(shardPosition, index)
+        return at < refs[shardPosition].count && refs[shardPosition][at].index == index ? refs[shardPosition][at] : nil
     }
 
     /// The entry of the extent that contains the payment with this ordinal. O(log entries).
-    func find(slot: Int, ordinal: Ordinal, in extent: Extent) -> EntryRef? {
-        let entries = refs[slot][position(slot, extent.first)..<position(slot, extent.last.next)]
+    func find(shardPosition: Int, ordinal: Ordinal, in extent: Extent) -> EntryRef? {
+        let entries = refs[shardPosition][
+            position(shardPosition, extent.first)..<position(shardPosition, extent.last.next)]
         let later = entries.partitionPoint { $0.firstOrdinal <= ordinal.rawValue }
         // Skip entries without payments. They have the same ordinal as the next entry with payments.
         guard let ref = entries[..<later].last(where: { $0.recordCount > 0 }), ordinal.rawValue < ref.endOrdinal
@@ -67,8 +70,9 @@ final class SegmentTable {
     }
 
     /// The first entry of the extent whose payments all come after this ordinal. O(log entries).
-    func first(slot: Int, after ordinal: Ordinal, in extent: Extent) -> LogIndex? {
-        let entries = refs[slot][position(slot, extent.first)..<position(slot, extent.last.next)]
+    func first(shardPosition: Int, after ordinal: Ordinal, in extent: Extent) -> LogIndex? {
+        let entries = refs[shardPosition][
+            position(shardPosition, extent.first)..<position(shardPosition, extent.last.next)]
         let later = entries.partitionPoint { $0.firstOrdinal <= ordinal.rawValue }
         return entries[later...].first?.index
     }

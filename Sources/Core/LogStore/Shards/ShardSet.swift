@@ -23,15 +23,17 @@ extension ShardSet {
 }
 
 /// The position of each shard in the log's list of shards. It is an array because every log record needs this look-up.
-struct ShardSlots {
+struct ShardPositions {
     let count: Int
-    private var slots: [Int?]
+    private var shardPositions: [Int?]
 
     init(_ shards: [ShardID]) {
         count = shards.count
-        slots = Array(repeating: nil, count: ShardSet.capacity)
-        for (slot, shard) in shards.enumerated() { slots[Int(shard.rawValue)] = slot }
+        shardPositions = Array(repeating: nil, count: ShardSet.capacity)
+        for (shardPosition, shard) in shards.enumerated() { shardPositions[Int(shard.rawValue)] = shardPosition }
     }
 
-    subscript(_ shard: ShardID) -> Int? { Int(shard.rawValue) < slots.count ? slots[Int(shard.rawValue)] : nil }
+    subscript(_ shard: ShardID) -> Int? {
+        Int(shard.rawValue) < shardPositions.count ? shardPositions[Int(shard.rawValue)] : nil
+    }
 }

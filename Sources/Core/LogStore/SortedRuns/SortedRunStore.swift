@@ -29,7 +29,7 @@ package final class SortedRunStore {
     private let options: Options
     /// Two sets for each shard: one of ids, and one of refunds.
     let sets: [SortedRunSet]
-    private let slots: ShardSlots
+    private let shardPositions: ShardPositions
     private var nextSet = 0
     private var filterReadCount = 0
     private var filterCheck = (position: 0, due: MonotonicTime(0))
@@ -42,7 +42,7 @@ package final class SortedRunStore {
         let disk = SortedRunDisk(cluster: cluster)
         self.disk = disk
         self.options = options
-        slots = ShardSlots(shards)
+        shardPositions = ShardPositions(shards)
         sets = shards.flatMap { shard in
             SortedRunKind.allCases.map { SortedRunSet(shard, $0, runRecords: runRecords, options: options, disk: disk) }
         }
@@ -52,7 +52,7 @@ package final class SortedRunStore {
     deinit { disk.waiting = [:] }
 
     package func set(_ kind: SortedRunKind, of shard: ShardID) -> SortedRunSet? {
-        slots[shard].map { sets[2 * $0 + (kind == .ids ? 0 : 1)] }
+        shardPositions[shard].map { sets[2 * $0 + (kind == .ids ? 0 : 1)] }
     }
 
     /// Whether steps are due soon.
@@ -123,17 +123,17 @@ package final class SortedRunStore {
     ///
     /// - Parameter logged: the end of the last memtable whose records are durable in the log.
     package func update(_ ledger: ShardLedger, logged: Ordinal, now: MonotonicTime) {
-        guard let slot = slots[ledger.shard] else { return }
-        sets[2 * slot].update(ledger, logged: logged, now: now)
-        sets[2 * slot + 1].update(ledger, logged: logged, now: now)
+        guard let shardPosition = shardPositions[ledger.shard] else { return }
+        sets[2 * shardPosition].update(ledger, logged: logged, now: now)
+        sets[2 * shardPosition + 1].update(ledger, logged: logged, now: now)
         let end = durableEnd(of: ledger.shard)
         if min(end, ledger.horizon) > ledger.border { ledger.release(below: end) }
     }
 
     /// Every memtable of the shard below this ordinal is in durable runs.
     package func durableEnd(of shard: ShardID) -> Ordinal {
-        guard let slot = slots[shard] else { return .zero }
-        return min(sets[2 * slot].durableEnd, sets[2 * slot + 1].durableEnd)
+        guard let shardPosition = shardPositions[shard] else { return .zero }
+        return min(sets[2 * shardPosition].durableEnd, sets[2 * shardPosition + 1].durableEnd)
     }
 
     /// Writes and merges runs, until about `items` are handled or all wait for the disk. Returns how many were handled.

@@ -12,8 +12,8 @@ extension NodeLog {
     /// - Precondition: the event `.recovered` has come, and the terms do not fall.
     @discardableResult
     package mutating func append(_ entries: [RaftEntry], shard: ShardID) -> LogSequence {
-        let slot = slot(shard)
-        for entry in entries { stage(logs[slot].append(entry)) }
+        let shardPosition = shardPosition(shard)
+        for entry in entries { stage(logs[shardPosition].append(entry)) }
         return staged.through
     }
 
@@ -25,8 +25,8 @@ extension NodeLog {
     ///   it is committed, or if this log names the same term for it.
     @discardableResult
     package mutating func appendRepair(_ entries: [RaftEntry], shard: ShardID) -> LogSequence {
-        let slot = slot(shard)
-        for entry in entries { stage(logs[slot].repair(entry)) }
+        let shardPosition = shardPosition(shard)
+        for entry in entries { stage(logs[shardPosition].repair(entry)) }
         return staged.through
     }
 
@@ -35,14 +35,14 @@ extension NodeLog {
     ///   log.
     @discardableResult
     package mutating func appendTruncate(shard: ShardID, from: LogIndex, term: Term) -> LogSequence {
-        stage(logs[slot(shard)].truncate(from: from, term: term))
+        stage(logs[shardPosition(shard)].truncate(from: from, term: term))
         return staged.through
     }
 
     /// Stages the hard state of the shard. It replaces the whole last one, also an `isRecovering` that replay has set.
     @discardableResult
     package mutating func appendHardState(_ state: HardState, shard: ShardID) -> LogSequence {
-        stage(logs[slot(shard)].set(state))
+        stage(logs[shardPosition(shard)].set(state))
         return staged.through
     }
 
@@ -55,7 +55,7 @@ extension NodeLog {
     package mutating func appendLogStart(
         shard: ShardID, index: LogIndex, term: Term, membership: Membership
     ) -> LogSequence {
-        stage(logs[slot(shard)].move(to: LogStart(index: index, term: term, membership: membership)))
+        stage(logs[shardPosition(shard)].move(to: LogStart(index: index, term: term, membership: membership)))
         return staged.through
     }
 

@@ -98,9 +98,9 @@ extension NodeLog {
                 offset += payload.count
             }
             header.encode(into: &block)
-            let slot = slot(header.shard)
-            segments.add(header, slot: slot)
-            if logs[slot].place(header, of: record, in: address.segment) { filled.append(header.shard) }
+            let shardPosition = shardPosition(header.shard)
+            segments.add(header, shardPosition: shardPosition)
+            if logs[shardPosition].place(header, of: record, in: address.segment) { filled.append(header.shard) }
         }
         active.append(
             length: length,

@@ -8,7 +8,7 @@ import SuanpanWire
 import SuanpanWorkload
 import SuanpanWorkspace
 
-/// The cluster behind a console: what the console shows, and what its buttons do. `ClusterSource` is the real one.
+/// The cluster behind a console: what the console shows, and what its buttons do. `LiveConsoleSource` is the real one.
 ///
 /// An error's description is shown to the user: it says what is wrong and what to do.
 package protocol ConsoleSource: Sendable {

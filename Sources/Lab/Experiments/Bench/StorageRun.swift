@@ -196,7 +196,7 @@ actor StorageRun {
         let seconds = min(max(Double(stored) / 1e6, 1), 20)
         var load = try await node.testbed.workspace.loadConfiguration(plan: .rate(20_000, seconds: 1 + seconds))
         load.identities.removeAll { $0.participants.contains(payments.institution) }
-        load.authorisations = .none
+        load.authorisations = .never
         load.warmUpSeconds = 1
         note("20,000 TPS alone: p99, ms", try await LoadRunner.run(load).p99Ms)
         let identity = try node.identity()

@@ -32,7 +32,7 @@ package struct ClusterShape: Codable, Hashable, Sendable {
     /// The topology that `suanpan cluster create` makes of these numbers. `nil` = it would refuse them.
     var topology: ClusterTopology? {
         try? TopologyPlan(
-            nodes: nodes, shards: shards, replicas: replicas, sites: "\(cities)x1", nodesPerMachine: nodesPerMachine
+            nodes: nodes, shards: shards, replicas: replicas, cities: "\(cities)x1", nodesPerMachine: nodesPerMachine
         ).complete(cluster: ClusterID(high: 0, low: 1), base: 1_024)
     }
 }

@@ -28,7 +28,7 @@ package struct GatewayCost: Codable, Hashable, Sendable {
         (cluster.nodes, cluster.replicas, cluster.shards) = (1, 1, 2)
         var scenario = Scenario(name: "gateway")
         scenario.cluster = cluster
-        scenario.load.authorise = "never"
+        scenario.load.authorise = .never
         let testbed = try await Testbed.start(for: scenario, in: workspace, gateways: 1)
         let load = GatewayLoad(workspace, expectsPauses: false)
         let result: Result<GatewayCost, any Error>

@@ -1,4 +1,5 @@
 import SuanpanClearingModel
+import SuanpanFaults
 import SuanpanReports
 import SuanpanText
 import SuanpanWorkload
@@ -71,11 +72,6 @@ package struct PlanRecord: Codable, Hashable, Sendable {
     /// The curve of the trials with one purpose.
     func curve(_ loss: Trial.Loss, of purpose: Trial.Purpose, _ slo: ServiceLevelObjective? = nil) -> Curve {
         Curve(trials.filter { $0.purpose == purpose }, loss: loss, slo ?? requirements.slo, cpus: cpus)
-    }
-
-    /// Older programs stored a machine even if nobody had named one.
-    mutating func forgetUnnamedMachine() {
-        if !command.contains("--machine") { requirements.machine = .init() }
     }
 
     /// What two plans are compared by.

@@ -82,7 +82,7 @@ package final class PlanStage: TrialCluster {
     private init(for record: PlanRecord, in workspace: Workspace, log: @escaping Testbed.Log) async throws {
         self.workspace = workspace
         self.log = log
-        scenario.load.mix = record.mix.rawValue
+        scenario.load.mix = record.mix
         scenario.load.largestDebtor = record.largestDebtor
         guard record.dirOption == nil else {
             // The user learns of a share that cannot be sent before anything has changed in the cluster.
@@ -100,7 +100,7 @@ package final class PlanStage: TrialCluster {
         (latency, cpus) = (record.latency, record.cpus)
         var cluster = Scenario.Cluster()
         cluster.nodes = record.cluster.nodes
-        cluster.sites = "\(record.cluster.cities)x1"
+        cluster.cities = "\(record.cluster.cities)x1"
         cluster.shards = record.cluster.shards
         cluster.latency = record.latency.map { UInt32($0) }
         cluster.cpus = record.cpus
@@ -109,7 +109,7 @@ package final class PlanStage: TrialCluster {
         testbed = try await Testbed.start(for: scenario, in: workspace)
     }
 
-    private var needsBanks: Bool { scenario.load.mix == LoadMix.clearing.rawValue }
+    private var needsBanks: Bool { scenario.load.mix == .clearing }
 
     /// Starts banks that respond at once, in place of the usual ones. A bank's own time would hide the cluster's.
     private func startBanks() async throws {

@@ -26,7 +26,7 @@ extension Evaluation {
             }
             var remarks = [Finding(.valid, check.summary)] + Self.gaps(check, traps, in: run)
             if let text = check.uncomparedAmounts { remarks.append(Finding(.valid, text)) }
-            if program.traps?.crashes.isEmpty == false, cases.values.contains(where: { !$0.isEmpty }) {
+            if !program.traps.crashes.isEmpty, cases.values.contains(where: { !$0.isEmpty }) {
                 let text = "the program was killed and started again. It may then write its journal anew from its books"
                 remarks.append(Finding(.valid, text))
             }

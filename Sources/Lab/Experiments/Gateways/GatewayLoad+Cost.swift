@@ -3,7 +3,7 @@ import SuanpanCommandSupport
 import SuanpanHTTP
 import SuanpanWorkspace
 
-/// The load with which a plan measures a gateway. It keeps no books.
+/// The load with which a plan measures a gateway. It records no outcomes.
 extension GatewayLoad {
     /// A closed loop in which one bank pays another. Returns the number of accepted payments, when the gateway has
     /// stored their events.
@@ -67,6 +67,6 @@ extension GatewayLoad {
 
     private func reply<Reply: Decodable>(to request: HTTPRequest, as bank: ParticipantID) async throws -> Reply {
         if let reply: Reply = try await call(request, as: bank, at: 0) { return reply }
-        throw Failure(.experiment, books.errors.last ?? "the gateway does not respond")
+        throw Failure(.experiment, observed.errors.last ?? "the gateway does not respond")
     }
 }

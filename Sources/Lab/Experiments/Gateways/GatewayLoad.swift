@@ -51,7 +51,7 @@ actor GatewayLoad {
         let payment: Payment
 
         /// `nil` if it is no debit or credit.
-        func booking(of bank: ParticipantID) -> GatewayBooks.Booking? {
+        func booking(of bank: ParticipantID) -> GatewayObservations.Booking? {
             guard type == "debit" || type == "credit", let amount = UInt64(payment.amount ?? "") else { return nil }
             return .init(bank: bank, id: payment.id, isDebit: type == "debit", amount: amount, window: payment.window)
         }
@@ -60,7 +60,7 @@ actor GatewayLoad {
     let workspace: Workspace
     /// Without pauses, a silent gateway is only busy, and giving up on it would add handshakes to its work.
     private let expectsPauses: Bool
-    var books = GatewayBooks()
+    var observed = GatewayObservations()
     var orders: [Order] = []
     var isSending = true
     /// The ids of all gateway processes that have run.
@@ -208,7 +208,7 @@ actor GatewayLoad {
     ) -> Order {
         let id = nextID(of: debtor)
         let body = #"{"amount":"\#(amount)","currency":"CNY","text":"Invoice \#(dayCount)",\#(fields)}"#
-        books.payments[id] = .init(debtor: debtor, creditor: creditor, amount: amount)
+        observed.payments[id] = .init(debtor: debtor, creditor: creditor, amount: amount)
         orders.append(Order(sender: debtor, day: day, id: id, path: "/v1/\(resource)/\(id)", body: body))
         return orders[orders.count - 1]
     }
@@ -219,7 +219,7 @@ actor GatewayLoad {
         if inFlight < Self.mostInFlight { inFlight += 1 } else { await withCheckedContinuation { waiting.append($0) } }
         defer { if waiting.isEmpty { inFlight -= 1 } else { waiting.removeFirst().resume() } }
         try Task.checkCancellation()
-        if order.day < openedDay { books.retriesAcrossDays += 1 }
+        if order.day < openedDay { observed.retriesAcrossDays += 1 }
         return try await put(order.path, order.body, as: order.sender, at: gateway)
     }
 
@@ -227,9 +227,9 @@ actor GatewayLoad {
     private func put(_ path: String, _ body: String, as bank: ParticipantID, at gateway: Int) async throws -> Outcome? {
         let request = HTTPRequest(.PUT, path, headers: ["Content-Type": "application/json"], body: body)
         guard let payment: Payment = try await call(request, as: bank, at: gateway) else { return nil }
-        books.payments[payment.id]?.outcomes.append(.init(payment.outcome, window: payment.window))
+        observed.payments[payment.id]?.outcomes.append(.init(payment.outcome, window: payment.window))
         let outcome = Self.outcomes.first { $0.name == payment.outcome }
-        if outcome == nil { books.errors.append("\(payment.id) was rejected with \(payment.outcome)") }
+        if outcome == nil { observed.errors.append("\(payment.id) was rejected with \(payment.outcome)") }
         return outcome
     }
 
@@ -248,7 +248,7 @@ actor GatewayLoad {
                 after = "&after=\(page.next)"
                 for event in page.events {
                     if let booking = event.booking(of: bank) {
-                        books.events.insert(booking)
+                        observed.events.insert(booking)
                     } else if event.type == "authorisationRequest", bank == Self.responding {
                         group.addTask { try await self.respond(to: event.payment, at: gateway + 1) }
                     }
@@ -282,10 +282,10 @@ actor GatewayLoad {
                 !Standstills.hasPassed(.seconds(Run.timeout), since: start)
             else {
                 let got = response.map { "\($0.status.code) \($0.text.shortened(to: 200))" } ?? "no response"
-                books.errors.append("\(request.head.method) \(request.path) got \(got)")
+                observed.errors.append("\(request.head.method) \(request.path) got \(got)")
                 break
             }
-            if request.head.method == .PUT { books.retries += 1 }
+            if request.head.method == .PUT { observed.retries += 1 }
             try await Task.sleep(for: .milliseconds(100))
         }
         return nil

@@ -45,7 +45,8 @@ package struct ProgramCheck {
 
     /// Empty if the scenario has no traps.
     package var traps: [(trap: Trap, result: TrapRecord.Result)] {
-        guard let record = program.traps, !record.planned.isEmpty else { return [] }
+        let record = program.traps
+        guard !record.planned.isEmpty else { return [] }
         let isBank = isAuthoriser
         let approves = program.payments.contains { $0.isApproved && $0.creditor == program.participants[0] }
         return Trap.allCases.map { ($0, record.result(of: $0, isBank: isBank, approves: approves)) }
@@ -77,7 +78,7 @@ package struct ProgramCheck {
         return "amounts were not compared\(which): add 'amount' or 'amountDecimal' to the journal's lines"
     }
 
-    private var hits: [TrapRecord.Hit] { program.traps?.hits ?? [] }
+    private var hits: [TrapRecord.Hit] { program.traps.hits }
     private var sent: [Payment] { program.payments.filter { program.participants.contains($0.instructing) } }
 
     /// The participants for which the program has booked or authorised anything. A mere payer has none.
@@ -221,7 +222,7 @@ package struct ProgramCheck {
 
     /// Whether a bank has gone on to a later request after its answer had failed, while there was time for a retry.
     private func wasDropped(_ payment: Payment, _ hit: TrapRecord.Hit) -> Bool {
-        program.traps?.crashes.contains { hit.time - 1 < $0 && $0 < payment.time } == false
+        !program.traps.crashes.contains { hit.time - 1 < $0 && $0 < payment.time }
             && !hasStall(from: hit.time, to: payment.time)
             && program.payments.contains {
                 $0.isAnswered && $0.requested ?? 0 > hit.time + 1 && $0.time < payment.time - 1

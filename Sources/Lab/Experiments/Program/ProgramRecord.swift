@@ -66,8 +66,7 @@ package struct ProgramRecord: Codable, Sendable {
     package var exitCode: Int32 = 0
     /// Whether it still ran at the end of its grace time.
     package var wasKilled = false
-    /// `nil` in the record of an earlier version.
-    package var traps: TrapRecord?
+    package var traps = TrapRecord(planned: [])
 
     package init(command: [String], participants: [ParticipantID]) {
         self.command = command

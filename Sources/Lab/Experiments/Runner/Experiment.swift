@@ -88,7 +88,7 @@ package struct Experiment: Sendable {
         let parties = try Parties(scenario, testbed, program: program, keepsBooks: checksBooks && testbed.isOwn)
         let checks = Checks(log: log)
         var record: RunRecord
-        let books: GatewayBooks?
+        let observed: GatewayObservations?
         do {
             try await parties.start()
             let run = try await Run(self, parties)
@@ -100,7 +100,7 @@ package struct Experiment: Sendable {
                 record.foreignFaults = run.record.foreignFaults
             }
             record.program = try await parties.program?.finish(after: record)
-            books = try await parties.gatewayBooks(after: record, checks)
+            observed = try await parties.gatewayObservations(after: record, checks)
             if let waits = await parties.gateways?.waits(on: run.clock) { record.add(waits) }
             record.repeats = try await parties.repeats(after: record, checks)
             record.books = try await parties.closeBooks(after: record, checks)
@@ -110,7 +110,7 @@ package struct Experiment: Sendable {
             throw error
         }
         await parties.stop()
-        if stopsTestbed { try await audit(&record, books, checks) }
+        if stopsTestbed { try await audit(&record, observed, checks) }
         record.unchecked = checks.omitted
         record.interrupted = Task.isShuttingDownGracefully
         if checks.lackedDisk, record.lowDisk == nil { record.lowDisk = "the disk became full during the checks" }
@@ -118,7 +118,7 @@ package struct Experiment: Sendable {
     }
 
     /// Stops a cluster that belongs to the testbed, and checks what the nodes have stored.
-    private func audit(_ record: inout RunRecord, _ books: GatewayBooks?, _ checks: Checks) async throws {
+    private func audit(_ record: inout RunRecord, _ observed: GatewayObservations?, _ checks: Checks) async throws {
         let workspace = testbed.workspace
         if testbed.isOwn {
             let killed = try await checks.perform("stopping the nodes", for: nil) { _ in try await testbed.stop() }
@@ -126,9 +126,9 @@ package struct Experiment: Sendable {
                 record.failures.append("node \(node) did not shut down cleanly and had to be killed")
             }
         }
-        if let books {
+        if let observed {
             record.gateways = try await checks.perform("searching the files for personal data", for: .gateways) { _ in
-                try await workspace.check(books)
+                try await workspace.check(observed)
             }
         }
         guard let journal else { return }

@@ -118,14 +118,14 @@ final class Parties {
     }
 
     /// `nil` if the scenario has no gateways, or the run has not reached its end.
-    func gatewayBooks(after run: RunRecord, _ checks: Checks) async throws -> GatewayBooks? {
+    func gatewayObservations(after run: RunRecord, _ checks: Checks) async throws -> GatewayObservations? {
         guard let gateways, let count = scenario.gateways?.count, mayCheck(.gateways, after: run, checks) else {
             return nil
         }
         let processes =
             count + (run.faults.map(\.kind) + (run.foreignFaults ?? []).map(\.kind)).count { $0 == .gateway }
         return try await checks.perform("closing the books of the gateways", for: .gateways) { _ in
-            try await gateways.closeBooks(processes: processes)
+            try await gateways.finish(processes: processes)
         }
     }
 

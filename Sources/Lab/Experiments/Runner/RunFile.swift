@@ -5,14 +5,14 @@ import SuanpanText
 /// The file in which runs are kept: `run.json` of a chaos run, the cases that `suanpan bench --json` prints, or a plan.
 package struct RunFile: Codable, Sendable {
     private struct Head: Decodable { var version: Int }
-    /// The file without its forecast, whose fields differ between releases.
+    /// The file without its forecast, which is calculated anew from the plan.
     private struct Measurements: Decodable {
         var version: Int
         var runs: [RunRecord]
         var storage: [StorageRecord]?
         var plan: PlanRecord?
     }
-    private static let currentVersion = 5
+    private static let currentVersion = 6
 
     private var version = currentVersion
     package var runs: [RunRecord]
@@ -46,7 +46,6 @@ package struct RunFile: Codable, Sendable {
         }
         self.init(runs: read.runs, plan: read.plan)
         storage = read.storage
-        plan?.forgetUnnamedMachine()
     }
 
     /// The runs in a folder of `suanpan chaos run --count`. `nil` = the path is no such folder.

@@ -200,15 +200,14 @@ extension Scenario.Load {
         guard let largestDebtor else { return }
         var population = Population.generate(count: Testbed.participants)
         try population.setLargestDebtor(
-            largestDebtor, mix: LoadMix(rawValue: mix)!, credits: LoadCredits(rawValue: credits)!,
-            authorisations: LoadAuthorisations(rawValue: authorise)!)
+            largestDebtor, mix: mix, credits: credits,
+            authorisations: authorise)
     }
 
     func configure(_ load: inout LoadConfiguration) throws(Failure) {
-        // `ScenarioFile` takes no other words.
-        load.mix = LoadMix(rawValue: mix)!
-        load.credits = LoadCredits(rawValue: credits)!
-        load.authorisations = LoadAuthorisations(rawValue: authorise)!
+        load.mix = mix
+        load.credits = credits
+        load.authorisations = authorise
         load.warmUpSeconds = warmUp
         load.batch = batch
         load.connections = connections

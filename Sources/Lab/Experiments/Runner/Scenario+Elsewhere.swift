@@ -37,7 +37,7 @@ extension Scenario {
         if subscribers == Self.mainPath.subscribers { fitted.subscribers = nil }
         let shape = [
             cluster.nodes.counted("node"), cluster.nodesPerMachine.map { "\($0) on a machine" },
-            cluster.sites.map { "cities \($0)" }, cluster.shards.counted("shard"), cluster.replicas.counted("replica"),
+            cluster.cities.map { "cities \($0)" }, cluster.shards.counted("shard"), cluster.replicas.counted("replica"),
         ]
         let parts = [
             "'cluster' (\(shape.compactMap { $0 }.joined(separator: ", ")))", windows.map { "'windows' (\($0) s)" },

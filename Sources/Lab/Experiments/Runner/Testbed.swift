@@ -52,7 +52,7 @@ package struct Testbed: Sendable {
         let cpus = cpus ?? shape.cpus
         if let cpus { try CPULimits.check(cpus: cpus) }
         var plan = try TopologyPlan(
-            nodes: shape.nodes, shards: shape.shards, replicas: shape.replicas, sites: shape.sites,
+            nodes: shape.nodes, shards: shape.shards, replicas: shape.replicas, cities: shape.cities,
             nodesPerMachine: shape.nodesPerMachine ?? 1)
         if let latency = shape.latency {
             let cities = Set(plan.nodes.map(\.city)).sorted()
@@ -66,7 +66,7 @@ package struct Testbed: Sendable {
             allowFaults: allowFaults || scenario.traps != nil
                 || scenario.steps.contains { $0.fault.kind.isInsideNode || $0.fault.kind.isInsideGateway },
             participants: participants,
-            banksAuthorise: scenario.load.mix == "clearing" && scenario.load.authorise != "never",
+            banksAuthorise: scenario.load.mix == .clearing && scenario.load.authorise != .never,
             gateways: scenario.gateways?.count ?? max(gateways, needsGateway ? 1 : 0))
         new.hasSmallDisks = scenario.load.isIdle
         let (clients, sink) = AsyncStream.makeStream(of: SupervisorClient.self)

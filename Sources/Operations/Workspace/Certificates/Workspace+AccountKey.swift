@@ -1,4 +1,3 @@
-import Glibc
 import SuanpanCommandSupport
 import SuanpanDigests
 import SuanpanFiles
@@ -9,18 +8,14 @@ extension Certificates {
 }
 
 extension Workspace {
-    /// The key that turns account numbers into tokens. If an older workspace lacks it, it is made now, but only beside
-    /// the authority's key: a cluster must never have two.
+    /// The key that turns account numbers into tokens. It is made with the cluster, which must never have another.
     package func accountKey() throws(Failure) -> AccountKey {
         guard hasCluster || FileStore.exists(topologyFile) else { throw .noCluster(workspace: root) }
         let path = certificates.accountKey
-        if !FileStore.exists(path) {
-            guard FileStore.exists(certificates.key("ca")) else {
-                throw .configuration("\(path) is missing: copy it from the workspace in which the cluster was made")
-            }
-            let lock = try lock(lockFile)
-            defer { close(lock) }
-            if !FileStore.exists(path) { try certificates.makeAccountKey() }
+        guard FileStore.exists(path) else {
+            throw .configuration(
+                "\(path) is missing: restore it, or copy it from a gateway's machine or the cluster's first workspace. "
+                    + "With another key, a retry would be another payment")
         }
         guard let key = AccountKey(text: String(decoding: try FileStore.bytes(path), as: UTF8.self)) else {
             throw .configuration("\(path) is damaged: restore it. With another key, a retry would be another payment")

@@ -22,7 +22,7 @@ extension Workspace {
 
     /// Like `cards`, but `nil` unless the supervisor is to run the link and the issuer.
     package func supervisedCards() throws(Failure) -> (network: ParticipantID, issuer: Int, admin: Int)? {
-        try state().hasCardLink == true ? cards() : nil
+        try state().hasCardLink ? cards() : nil
     }
 
     /// Lets the supervisor run the link and the issuer whenever it starts the cluster.

@@ -146,7 +146,7 @@ extension WorldParameters {
         addFaults("common", 0...(3 + seconds / 2), of: draws.subset("common", of: FaultKind.common, percent: 40))
         isBeyondBudget = chance("isBeyondBudget", 7, [.damage: 20])
         // The label seeds the draw, so another one would change what each seed does.
-        interruptsBootstrap = chance("interruptsFounding", 25)
+        interruptsBootstrap = chance("interruptsBootstrap", 25)
     }
 
     private mutating func addFaults(_ name: String, _ count: ClosedRange<Int>, of kinds: [FaultKind]) {

@@ -20,7 +20,7 @@ import SuanpanWorkspace
 /// inject, heal                 the supervisor
 /// begin                        a `MapEditor`, with the operator's certificate
 /// ```
-package actor ClusterSource: ConsoleSource {
+package actor LiveConsoleSource: ConsoleSource {
     let workspace: Workspace
     let configureLoad: @Sendable (LoadPlan) async throws -> LoadConfiguration
     private let supervisor: SupervisorClient

@@ -10,7 +10,7 @@ import SuanpanWire
 import SuanpanWorkspace
 
 /// The trace of one payment: what 'suanpan payment' says, and what the nodes know besides.
-extension ClusterSource {
+extension LiveConsoleSource {
     package nonisolated func payment(_ named: PaymentID) async throws -> Markup {
         let id = named.transaction
         var payment: Instruction?

@@ -2,7 +2,7 @@ import SuanpanClearingModel
 import SuanpanText
 
 /// What the banks behind the gateways have seen in a run, and what the ledger has.
-package struct GatewayBooks: Sendable {
+package struct GatewayObservations: Sendable {
     /// One id, as its sender knows it.
     package struct Payment: Sendable {
         let debtor, creditor: ParticipantID
@@ -63,7 +63,8 @@ package struct GatewayBooks: Sendable {
     package init() {}
 }
 
-/// The comparison of the banks' books. It follows from `GatewayBooks` and the files of the cluster.
+/// Whether the banks behind the gateways agree with the ledger. It follows from `GatewayObservations` and the files of
+/// the cluster.
 package struct GatewayCheck: Codable, Hashable, Sendable {
     package enum Invariant: String, CaseIterable, Codable, CodingKeyRepresentable, Sendable {
         case paidOnce, sameOutcome, eventsEqualStatements, responses, privacy
@@ -91,44 +92,44 @@ package struct GatewayCheck: Codable, Hashable, Sendable {
     package let violations: [Invariant: Violations]
 
     /// - Parameter leaks: the files with personal data that must have none.
-    package init(_ books: GatewayBooks, leaks: [String]) {
-        let payments = books.payments
-        let stated = Set(books.statements)
+    package init(_ observed: GatewayObservations, leaks: [String]) {
+        let payments = observed.payments
+        let stated = Set(observed.statements)
         let found: [Invariant: [String]] = [
-            .paidOnce: Self.wrongBookings(books),
+            .paidOnce: Self.wrongBookings(observed),
             .sameOutcome: payments.filter { Set($0.value.outcomes).count > 1 }.map { id, payment in
                 "\(id) was \(payment.outcomes.map(\.name).joined(separator: ", then "))"
             },
-            .eventsEqualStatements: stated.subtracting(books.events).map { "\($0.text) has no event" }
-                + books.events.subtracting(stated).map { "\($0.text) is in no statement" },
-            .responses: books.errors + payments.filter(\.value.outcomes.isEmpty).map { "\($0.key) has no outcome" },
+            .eventsEqualStatements: stated.subtracting(observed.events).map { "\($0.text) has no event" }
+                + observed.events.subtracting(stated).map { "\($0.text) is in no statement" },
+            .responses: observed.errors + payments.filter(\.value.outcomes.isEmpty).map { "\($0.key) has no outcome" },
             .privacy: leaks,
         ]
         violations = found.compactMapValues { texts in texts.min().map { Violations(count: texts.count, first: $0) } }
         outcomes = Dictionary(payments.values.compactMap(\.outcomes.first).map { ($0.name, 1) }, uniquingKeysWith: +)
         sent = payments.count
-        retries = books.retries
-        retriesAcrossDays = books.retriesAcrossDays
+        retries = observed.retries
+        retriesAcrossDays = observed.retriesAcrossDays
     }
 
     /// Compares the statements with what the senders were told, and with the ledger.
-    private static func wrongBookings(_ books: GatewayBooks) -> [String] {
-        var due: Set<GatewayBooks.Booking> = []
-        for (id, payment) in books.payments {
+    private static func wrongBookings(_ observed: GatewayObservations) -> [String] {
+        var due: Set<GatewayObservations.Booking> = []
+        for (id, payment) in observed.payments {
             guard let outcome = payment.outcomes.first, outcome.isAccepted else { continue }
             for (bank, isDebit) in [(payment.debtor, true), (payment.creditor, false)] {
                 due.insert(.init(bank: bank, id: id, isDebit: isDebit, amount: payment.amount, window: outcome.window))
             }
         }
-        let booked = Dictionary(grouping: books.statements) { $0 }.mapValues(\.count)
+        let booked = Dictionary(grouping: observed.statements) { $0 }.mapValues(\.count)
         var texts = due.union(booked.keys).compactMap { booking -> String? in
             let count = booked[booking] ?? 0
             let wanted = due.contains(booking) ? 1 : 0
             return count == wanted ? nil : "\(booking.text) is booked \(count.counted("time")) instead of \(wanted)"
         }
         let debits = due.filter(\.isDebit).reduce(0) { $0 + $1.amount }
-        if debits != books.ledgerDebits {
-            texts.append("the senders know debits of \(debits), and the ledger has \(books.ledgerDebits)")
+        if debits != observed.ledgerDebits {
+            texts.append("the senders know debits of \(debits), and the ledger has \(observed.ledgerDebits)")
         }
         return texts
     }

@@ -5,7 +5,7 @@ import SuanpanTestAccounts
 import SuanpanWire
 import SuanpanWorkload
 
-/// The work of the banks, without sockets and clocks.
+/// Decides and schedules the simulated banks' responses to authorisation requests. It has no sockets and no clock.
 ///
 /// ```
 ///    request ──▶ BankBehaviour ──at once──▶ BankOutbox ──▶ cluster ──▶ result ──▶ booked, or reversed
@@ -14,7 +14,7 @@ import SuanpanWorkload
 /// ```
 ///
 /// The banks keep the agreements that payers sign, and refuse debits that their agreement does not allow.
-struct BankDesk {
+struct BankResponder {
     private let behaviour: BankBehaviour
     private let agreements: AgreementBook
     private let testAccounts: TestAccountTokens?

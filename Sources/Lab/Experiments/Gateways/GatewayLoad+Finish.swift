@@ -12,7 +12,7 @@ extension GatewayLoad {
     /// Ends the load, sends each order once more, cuts off the window, and reads the statements.
     ///
     /// - Parameter processes: how many gateway processes the scenario has started.
-    func closeBooks(processes: Int) async throws -> GatewayBooks {
+    func finish(processes: Int) async throws -> GatewayObservations {
         isSending = false
         try await senders?.value
         let orders = orders
@@ -23,7 +23,7 @@ extension GatewayLoad {
                     for number in stride(from: lane, to: orders.count, by: lanes) {
                         try await self.submit(orders[number], at: number)
                         // Otherwise each order would wait for a gateway that never comes back.
-                        guard await self.books.errors.isEmpty else { return }
+                        guard await self.observed.errors.isEmpty else { return }
                     }
                 }
             }
@@ -35,9 +35,9 @@ extension GatewayLoad {
         for window in (1...last.rawValue).map({ WindowID($0) }) {
             for bank in Self.banks { try await readStatement(of: bank, window, client) }
         }
-        try await waitUntil(for: .seconds(20)) { books.events.isSuperset(of: books.statements) }
-        if pids.count > processes { books.errors.append("a gateway has crashed: see its log in \(workspace.root)") }
-        return books
+        try await waitUntil(for: .seconds(20)) { observed.events.isSuperset(of: observed.statements) }
+        if pids.count > processes { observed.errors.append("a gateway has crashed: see its log in \(workspace.root)") }
+        return observed
     }
 
     private func readStatement(of bank: ParticipantID, _ window: WindowID, _ client: SuanpanClient) async throws {
@@ -46,17 +46,20 @@ extension GatewayLoad {
             let report = try await client.report(of: client.topology.slots.home(of: bank), window: window)
             return report.result == .notClosed ? nil : report
         }
-        guard let report, report.result == .found else { return books.errors.append("window \(window) has no report") }
-        books.ledgerDebits += UInt64(report.rows.first { $0.participant == bank }?.debits ?? 0)
+        guard let report, report.result == .found else {
+            return observed.errors.append("window \(window) has no report")
+        }
+        observed.ledgerDebits += UInt64(report.rows.first { $0.participant == bank }?.debits ?? 0)
         let request = HTTPRequest(.GET, "/v1/statements/\(bank)/\(window)")
         guard let statement: Statement = try await call(request, as: bank, at: Int(bank.rawValue)) else { return }
-        books.statements += statement.entries.compactMap { $0.booking(of: bank) }
+        observed.statements += statement.entries.compactMap { $0.booking(of: bank) }
     }
 }
 
 extension Workspace {
-    /// Compares the books, and searches all files of the cluster. Only the store of messages may have personal data.
-    func check(_ books: GatewayBooks) async throws -> GatewayCheck {
+    /// Checks what the banks have observed, and searches all files of the cluster. Only the store of messages may have
+    /// personal data.
+    func check(_ observed: GatewayObservations) async throws -> GatewayCheck {
         let found = try await onThread {
             try FileManager.default.subpathsOfDirectory(atPath: root).map { "\(root)/\($0)" }.filter { path in
                 // Folders and sockets cannot be read.
@@ -67,11 +70,11 @@ extension Workspace {
                 return data.withUnsafeBytes { bytes in texts.contains(where: bytes.contains(text:)) }
             }
         }
-        var books = books
+        var observed = observed
         let leaks = found.filter { !$0.hasPrefix(messageDirectory + "/") }
         // A search that finds nothing in the store would find no leak either.
-        if leaks.count == found.count { books.errors.append("no name or account number is in \(messageDirectory)") }
-        return GatewayCheck(books, leaks: leaks)
+        if leaks.count == found.count { observed.errors.append("no name or account number is in \(messageDirectory)") }
+        return GatewayCheck(observed, leaks: leaks)
     }
 }
 

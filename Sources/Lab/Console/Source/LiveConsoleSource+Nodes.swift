@@ -6,7 +6,7 @@ import SuanpanText
 import SuanpanWorkspace
 
 /// Changes the map.
-extension ClusterSource {
+extension LiveConsoleSource {
     /// The most moves that are listed. More would not fit into the dialog.
     private static let mostMoves = 6
 

@@ -8,7 +8,7 @@ import SuanpanWire
 import SuanpanWorkload
 
 /// Watches payments, and sends some.
-extension ClusterSource {
+extension LiveConsoleSource {
     /// How many records of each shard are read again for a page that has just opened.
     private static let recentRecords: UInt64 = 20
 
