@@ -8,19 +8,35 @@ import SuanpanSettlement
 import SuanpanText
 import SuanpanWire
 
-// The targets of scripts/check/fuzz.sh, one for each parser of bytes from outside. A target may throw, but must not trap.
-// CardMessage.swift is a link, because its own module would bring the whole network stack into this build.
+// The targets of scripts/check/fuzz.sh, one for each parser of bytes from outside. A target may throw, but must not
+// trap. CardMessage.swift is a link, because its own module would bring the whole network stack into this build.
 
 private let targets: [String: @Sendable ([UInt8]) throws -> Void] = [
     "json": json, "xml": xml, "csv": csv, "qr": qr, "iso8583": iso8583, "frames": frames,
+    "participant": participant, "peer": peer, "log": log,
 ]
-private let target = getenv("SUANPAN_FUZZ").flatMap { targets[String(cString: $0)] }
+private let name = getenv("SUANPAN_FUZZ").map { String(cString: $0) } ?? ""
+private let target = targets[name]
 
 /// libFuzzer calls this with each input.
 @_cdecl("LLVMFuzzerTestOneInput")
 public func test(_ start: UnsafePointer<UInt8>, _ count: Int) -> CInt {
     guard let target else { fatalError("SUANPAN_FUZZ must be one of \(targets.keys.sorted())") }
     try? target(Array(UnsafeBufferPointer(start: start, count: count)))
+    return 0
+}
+
+/// libFuzzer calls this before it reads the corpus. The seeds that come from a running cluster are made here, so that
+/// they always have the present formats.
+@_cdecl("LLVMFuzzerInitialize")
+public func initialise() -> CInt {
+    let makers = ["participant": participantSeeds, "peer": peerSeeds, "log": logSeeds]
+    guard let make = makers[name], let corpus = getenv("SUANPAN_CORPUS") else { return 0 }
+    for (number, seed) in try! make().enumerated() {
+        guard let file = fopen("\(String(cString: corpus))/seed-\(number)", "w") else { fatalError("no corpus") }
+        fwrite(seed, 1, seed.count, file)
+        fclose(file)
+    }
     return 0
 }
 

@@ -216,6 +216,17 @@ def test_nodes(browser):
     assert not find(browser, '#map [data-target="7"]') and len(nodes()) == 6, "node 7 is still there"
 
 
+def test_cluster_down(browser):
+    """Without a quorum, the gauge has several reasons. The command among them must be in sight."""
+    suanpan("fault", "kill", "1,2,3,4")
+    see(browser, "#health", "suanpan cluster restart 1,2,3,4")
+    hidden = browser.execute_script("""const gauge = document.querySelector('#health [data-key=Cluster]');
+        return gauge.scrollHeight - gauge.clientHeight""")
+    assert hidden == 0, f"{hidden} pixels of the cluster's reasons are cut off"
+    suanpan("fault", "heal")
+    see(browser, "#health", "replicas in sync", 30)
+
+
 def test(browser, address):
     # Chromium's own start page has made requests too.
     browser.get("about:blank")
@@ -245,6 +256,7 @@ def test(browser, address):
     see(browser, '#banks [data-key="17"]', "online", 30)
     enter(browser, '[data-load="stop"]')
     see(browser, "#events", "Load ended")
+    test_cluster_down(browser)
     test_nodes(browser)
     before = accepted()
     enter(browser, '[data-load="1000"]')

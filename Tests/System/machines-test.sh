@@ -7,8 +7,6 @@
 #   staging      a test cluster: chaos, a plan, and changes, mistakes and repairs under load
 #   production   two nodes on each machine, gateways, backup, exporter and Prometheus
 #   docker       the image, and Compose
-#
-# SUANPAN_OTHER_PACKAGE may name a package whose units lack Type=notify, to which the test cluster changes and back.
 set -euo pipefail
 shopt -s inherit_errexit
 cd "$(dirname "$0")/../.."
@@ -66,7 +64,6 @@ await_settlement() {
 
 # The same version with other bytes, and with a unit that does not wait for the program.
 make_other_package() (
-    [ -z "${SUANPAN_OTHER_PACKAGE:-}" ] || exec cp "$SUANPAN_OTHER_PACKAGE" "$home/other.deb"
     dpkg-deb --raw-extract "$home/suanpan.deb" "$work/other"
     cd "$work/other"
     echo >>usr/bin/suanpan

@@ -27,7 +27,7 @@ struct AuthorisationTests {
                     switch authorisations {
                     case .mix: mix == .clearing && payment.kind != .payout
                     case .always: true
-                    case .none: false
+                    case .never: false
                     }
                 #expect(payment.authoriser == (isAuthorised ? payment.id.debtor : nil))
                 #expect(payment.timeoutOrReason == (isAuthorised ? 30 : 0) && payment.error == nil)

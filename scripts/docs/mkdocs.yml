@@ -115,6 +115,7 @@ nav:
   - Contribute:
       - repository/CONTRIBUTING.md
       - internals/architecture.md
+      - internals/failover.md
       - internals/simulation.md
       - internals/simulation-liveness.md
       - internals/simulation-findings.md

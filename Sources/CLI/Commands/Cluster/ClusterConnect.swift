@@ -11,7 +11,7 @@ struct ClusterConnect: AsyncParsableCommand {
         discussion: """
             The workspace learns the nodes from the cluster. 'cluster status', 'cluster logs' and the console need \
             only an operator's certificate, and export, rules and traces a regulator's. 'load', 'plan --dir' and \
-            'chaos' need those of participants too: see docs/operating/deployment.md.
+            'chaos' need those of participants too: see docs/operating/remote.md.
 
             Example:
               suanpan cluster connect --address 10.0.1.1:7401 --certificates keys --dir far
