@@ -68,8 +68,7 @@ extension RealProcesses {
             try #require(outcome.code == 0, "\(outcome)")
         }
         let seed = try cluster.node(1).listener
-        // The exporter's container of an earlier Compose file names the address in this way.
-        try run("cluster connect --seed \(seed.address):\(seed.port) --certificates \(cluster.root)")
+        try run("cluster connect --address \(seed.address):\(seed.port) --certificates \(cluster.root)")
         let exporter = try start("oversight export --admin 127.0.0.1:7390")
         #expect(try cluster.submit(Payment(sequence: 1, creditor: 2)).code == 0)
         try cluster.mustRun(["window", "cut-off"])

@@ -18,6 +18,12 @@ extension RealProcesses {
         }
         let json = try first.launch([LocalCluster.binary(), "cluster", "list", "--json"]).wait()
         #expect(json.out.contains("\"running\":1,\"workspace\":\"\(first.directory)\"}"), "\(json)")
+
+        // A cluster that this program cannot read may still hold its ports.
+        try second.down()
+        try #"{"version": 99}"#.write(toFile: "\(second.directory)/cluster.json", atomically: true, encoding: .utf8)
+        let other = try first.launch([LocalCluster.binary(), "cluster", "list"]).wait()
+        #expect(other.err.contains("not listed: \(second.directory)/cluster.json has version 99"), "\(other)")
     }
 
     /// Ctrl-C removes a new cluster. A cluster that only gets new ports has payments, and must stay.

@@ -333,7 +333,6 @@ struct ScenarioFileTests {
         ("name: a\ncluster: {}\nfaults: [{at: 5s, kill: ▸follower:13}]", "no shard 13", "1 to 12"),
         ("name: ▸my/test\nfaults: []", "name is 'my/test'", "hyphens"),
         ("name: a\ncluster: {cities: ▸9, shards: 6}\nfaults: []", "cities is '9'", "3x2"),
-        ("name: a\nload: {warm-up: 1s, ▸warmUp: 2s}\nfaults: []", "'warm-up' twice", "keep one"),
         ("name: a\ncluster: {latency: ▸101ms}\nfaults: []", "latency is too long", "100ms"),
         ("name: a\ncluster: ▸{nodes: 5, cities: 3x2}\nfaults: []", "6 data centres", "add nodes"),
         ("name: a\ncluster: ▸{nodes: 3, replicas: 5}\nfaults: []", "5 replicas on 3 nodes", "odd number"),

@@ -8,8 +8,8 @@ import SuanpanWire
 /// Real engines with two shards, and a connection of participants that sends whatever an input says.
 ///
 /// An input is a stream of the clients' frames. Mutations would seldom keep a frame's length, its number of records and
-/// its shard in agreement, so `send` puts them right. It takes the two reserved bytes of each header as an `Event` and a
-/// `Manner`.
+/// its shard in agreement, so `send` puts them right. It takes the two reserved bytes of each header as an `Event` and
+/// a `Manner`.
 final class FuzzedCluster {
     /// What happens after a frame. Other values let 10 ms pass.
     enum Event: UInt8 {

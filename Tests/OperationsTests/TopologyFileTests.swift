@@ -117,13 +117,13 @@ struct TopologyFileTests {
     }
 
     @Test(arguments: [
-        (3, 3, nil, "the failure of 1 of its 3 nodes, or of 1 city."),
-        (5, 3, nil, "1 of its 5 nodes, or of 1 city. A new cluster with 5 replicas would survive that of 2 nodes."),
-        (5, 5, nil, "the failure of 2 of its 5 nodes, or of 1 city."),
-        (5, 5, "5x1", "the failure of 2 of its 5 nodes, or of 2 cities."),
-        (3, 3, "1x3", "the failure of 1 of its 3 nodes, or of 1 data centre."),
-        (4, 3, "2x1", "the failure of 1 of its 4 nodes."),
-        (2, 1, nil, "no failure of a node."),
+        (3, 3, nil, "the failure of any 1 of its 3 nodes, or of a whole city."),
+        (5, 3, nil, "any 1 of its 5 nodes, or of a whole city. To survive any 2, create a cluster with --replicas 5."),
+        (5, 5, nil, "the failure of any 2 of its 5 nodes, or of a whole city."),
+        (5, 5, "5x1", "the failure of any 2 of its 5 nodes, or of 2 whole cities."),
+        (3, 3, "1x3", "the failure of any 1 of its 3 nodes, or of a whole data centre."),
+        (4, 3, "2x1", "the failure of any 1 of its 4 nodes."),
+        (2, 1, nil, "payments stop if a node fails."),
     ])
     func theSurvivedFailuresAreTold(nodes: Int, replicas: Int, cities: String?, ending: String) throws {
         let plan = try TopologyPlan(nodes: nodes, shards: 4, replicas: replicas, cities: cities)

@@ -26,17 +26,19 @@ extension ClusterTopology {
             ("data centre", "data centres", survivedFailures { "\($0.city)/\($0.dataCentre)" }),
             ("machine", "machines", namesMachines ? survivedFailures(\.machineName) : 0),
         ]
-        var text = "Each shard has \(replicas.counted("replica")), so the cluster survives "
-        text += survived == 0 ? "no failure of a node" : "the failure of \(survived) of its \(nodes.count) nodes"
+        var text = "Each shard has \(replicas.counted("replica")), so "
+        text +=
+            survived == 0
+            ? "payments stop if a node fails"
+            : "the cluster survives the failure of any \(survived) of its \(nodes.count) nodes"
         if let place = places.first(where: { $0.count > 0 }) {
-            text += ", or of \(place.count) \(place.count == 1 ? place.one : place.several)"
+            text += ", or of \(place.count == 1 ? "a whole \(place.one)" : "\(place.count) whole \(place.several)")"
         }
-        text += "."
+        var lines = "\(text).".split(separator: " ").map(String.init).wrapped(indent: "")
         if replicas + 2 <= min(nodes.count, Limits.maximumReplicas), !namesMachines {
-            text +=
-                " A new cluster with \(replicas + 2) replicas would survive that of \((survived + 1).counted("node"))."
+            lines.append("To survive any \(survived + 1), create a cluster with --replicas \(replicas + 2).")
         }
-        return text.wrapped(columns: 80)
+        return lines.joined(separator: "\n")
     }
 
     /// How many failure domains may fail at once, whichever they are, while every Raft group keeps a quorum.

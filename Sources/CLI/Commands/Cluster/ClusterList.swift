@@ -1,4 +1,5 @@
 import ArgumentParser
+import SuanpanCommandSupport
 import SuanpanText
 import SuanpanWorkspace
 
@@ -15,7 +16,10 @@ struct ClusterList: AsyncParsableCommand {
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
-        let rows = KnownClusters.all.compactMap { try? Row($0) }
+        var rows: [Row] = []
+        for cluster in KnownClusters.all {
+            do { rows.append(try Row(cluster)) } catch { Terminal.note("not listed: \(error)") }
+        }
         let table = Table(["nodes", "ports", "admin ports", "workspace"], rows: rows.map(Self.cells))
         output.render(rows, text: rows.isEmpty ? "there is no cluster: 'suanpan cluster up' makes one" : table.text)
     }

@@ -143,7 +143,7 @@ struct ClusterUp: AsyncParsableCommand {
         let document = StatusDocument(status: status, workspace: workspace)
         Terminal.out(output.json ? JSON.text(document) : status.table(in: workspace))
         if !output.json {
-            if status.health.level == .healthy { Terminal.out("\n\(try workspace.topology().survival)\n") }
+            if status.health.level == .healthy { Terminal.out("\n\(try workspace.topology().survival)\n\n") }
             await page.start(supervisor, report: Terminal.out)
         }
         if status.health.level == .down { return ExitStatus.down }
