@@ -119,8 +119,7 @@ def compare(what, shown, known):
 
 
 def compare_payments(what, counts, known):
-    repeated = sum(counts("Repeated records per second").values())
-    compare(f"{what}, in the stack", sum(counts("Throughput by outcome (TPS)").values()) - repeated, known)
+    compare(f"{what}, in the stack", sum(counts("Throughput by outcome (TPS)").values()), known)
     compare(f"{what}, on the tile", counts("Payments per second")[""], known)
 
 
@@ -161,6 +160,7 @@ def https_payments():
     await_scrapes(1, time.time())
     _, counts = measure(lambda: pay_twice("[1-100]"))
     compare_payments("HTTPS payments", counts, 100)
+    compare("retries", sum(counts("Repeated records per second").values()), 100)
     compare("HTTPS requests", sum(counts("HTTPS responses per second").values()), 200)
 
 
