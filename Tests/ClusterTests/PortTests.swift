@@ -23,7 +23,7 @@ extension RealProcesses {
         try second.down()
         try #"{"version": 99}"#.write(toFile: "\(second.directory)/cluster.json", atomically: true, encoding: .utf8)
         let other = try first.launch([LocalCluster.binary(), "cluster", "list"]).wait()
-        #expect(other.err.contains("not listed: \(second.directory)/cluster.json has version 99"), "\(other)")
+        #expect(other.error.contains("not listed: \(second.directory)/cluster.json has version 99"), "\(other)")
     }
 
     /// Ctrl-C removes a new cluster. A cluster that only gets new ports has payments, and must stay.

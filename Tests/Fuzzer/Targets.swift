@@ -32,7 +32,9 @@ public func test(_ start: UnsafePointer<UInt8>, _ count: Int) -> CInt {
 public func initialise() -> CInt {
     let makers = ["participant": participantSeeds, "peer": peerSeeds, "log": logSeeds]
     guard let make = makers[name], let corpus = getenv("SUANPAN_CORPUS") else { return 0 }
-    for (number, seed) in try! make().enumerated() {
+    let seeds: [[UInt8]]
+    do { seeds = try make() } catch { fatalError("no seeds: \(error)") }
+    for (number, seed) in seeds.enumerated() {
         guard let file = fopen("\(String(cString: corpus))/seed-\(number)", "w") else { fatalError("no corpus") }
         fwrite(seed, 1, seed.count, file)
         fclose(file)
