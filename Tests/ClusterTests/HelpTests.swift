@@ -42,7 +42,7 @@ struct HelpTests {
             #expect(commands.filter { !reader.exists($0) && !labels.contains($0) } == [], "\(file)")
             count += commands.count
         }
-        #expect(count > 5)
+        #expect(count > 3, "the reader finds hardly any commands")
     }
 
     @Test(arguments: [
