@@ -16,12 +16,13 @@ struct ClusterList: AsyncParsableCommand {
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
+        let known = KnownClusters.all
         var rows: [Row] = []
-        for cluster in KnownClusters.all {
+        for cluster in known {
             do { rows.append(try Row(cluster)) } catch { Terminal.note("not listed: \(error)") }
         }
         let table = Table(["nodes", "ports", "admin ports", "workspace"], rows: rows.map(Self.cells))
-        output.render(rows, text: rows.isEmpty ? "there is no cluster: 'suanpan cluster up' makes one" : table.text)
+        output.render(rows, text: known.isEmpty ? "there is no cluster: 'suanpan cluster up' makes one" : table.text)
     }
 
     private struct Row: Encodable {
