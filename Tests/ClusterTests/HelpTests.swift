@@ -35,8 +35,8 @@ struct HelpTests {
         // These quoted texts only look like commands.
         let labels = ["agreement ended", "fault injection"]
         var count = 0
-        // A stored measurement and the decision about the names quote earlier commands.
-        for file in files where !["capacity-example.json", "0062-surface.md"].contains(where: file.hasSuffix) {
+        // The decision about the names quotes the commands that it rejects.
+        for file in files where !file.hasSuffix("0062-surface.md") {
             guard let text = try? String(contentsOfFile: file, encoding: .utf8) else { continue }
             let commands = reader.commands(in: text)
             #expect(commands.filter { !reader.exists($0) && !labels.contains($0) } == [], "\(file)")
