@@ -35,8 +35,7 @@ struct HelpTests {
         // These quoted texts only look like commands.
         let labels = ["agreement ended", "fault injection"]
         var count = 0
-        // The decision about the names quotes the commands that it rejects.
-        for file in files where !file.hasSuffix("0062-surface.md") {
+        for file in files {
             guard let text = try? String(contentsOfFile: file, encoding: .utf8) else { continue }
             let commands = reader.commands(in: text)
             #expect(commands.filter { !reader.exists($0) && !labels.contains($0) } == [], "\(file)")
