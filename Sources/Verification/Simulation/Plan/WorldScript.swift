@@ -38,6 +38,7 @@ package enum WorldScript: String, CaseIterable, Sendable {
     /// A reservation keeps yesterday open while today is settled and closed.
     case daysCloseOutOfOrder
     /// A shard loses withdrawals that were paid out. It has all its voters again before the agent can reach it.
+    /// In most worlds, it also loses payments that had covered a withdrawal.
     case withdrawalsAreLost
     /// A second loss leaves only a replica that has its snapshot, but not yet its sorted runs and old entries.
     case survivorLacksRuns

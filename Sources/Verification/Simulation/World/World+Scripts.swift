@@ -100,9 +100,15 @@ extension World {
             }
             try wait("the transfers have ended") { openOrders.isEmpty }
         }
-        try order(100_000_000_000, isWithdrawal: false)
+        let deposit: UInt64 = 100_000_000_000
+        try order(deposit, isWithdrawal: false)
         try waitForDecisions(50)
         crash(machines[2], power: false, downFor: nil)
+        // Only those who have received at least what they have paid can take out their whole deposit. The latest
+        // payments will be lost, and with them the cover of some of these withdrawals.
+        try waitForDecisions(50)
+        try order(deposit, isWithdrawal: true)
+        try order(deposit, isWithdrawal: false)
         try order(50_000, isWithdrawal: true)
         for node in machines.indices { network.block(machines.count + client.number, node, by: 1) }
         for one in machines.prefix(2) { wipe(one, downFor: 100_000) }
