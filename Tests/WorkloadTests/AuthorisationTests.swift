@@ -128,11 +128,14 @@ struct AuthorisationTests {
         let cluster = try LoopbackCluster(
             behaviour: .init(delay: .milliseconds(200), holdsUntil: replyFollows ? 0 : .max, bankTime: .zero))
         defer { try? cluster.stop() }
-        // All payments leave at once, because a client holds back later payments while a node does not reply.
-        var configuration = try Self.configuration(cluster, .rate(1_000_000, seconds: 0.001))
+        // A client sends only one request of a shard while its node seems silent. So if no reply ever comes, only the
+        // first payment is certain to leave.
+        let count = replyFollows ? 1_000 : 1
+        var configuration = try Self.configuration(cluster, .rate(Double(count) * 2, seconds: 0.5))
         configuration.batch = batch
+        configuration.timeoutSeconds = 60
         let result = try await LoadRunner.run(configuration)
-        #expect(result.sent == 1_000 && result.accepted == 1_000 && result.unknown == 0, "\(result)")
+        #expect(result.sent == count && result.accepted == count && result.unknown == 0, "\(result)")
     }
 
     @Test("the payments of one debtor can be measured apart from the others")
