@@ -259,7 +259,7 @@ final class RandomSchedule {
         let change: MembershipChange =
             membership.isLearner(id) ? .promote(id) : membership.contains(id) ? .remove(id) : .addLearner(id)
         // Beside a replica that may not campaign a leader that removed itself, and fell, may be the only other one that
-        // has its newest entries; it campaigns no more (docs/internals/decisions/0003-fault-budget.md).
+        // has its newest entries; it campaigns no more (docs/internals/simulation.md#the-fault-budget).
         if case .remove = change, victim != nil, id == leader { return }
         if case .remove = change, victim != nil, membership.voters.count <= 3 { return }
         cluster.change(leader.node.rawValue, change)

@@ -31,11 +31,4 @@ struct OwnerTests {
             #expect(hasFunction, "\(row)")
         }
     }
-
-    @Test func theIndexHasEveryDecision() throws {
-        let folder = "docs/internals/decisions"
-        let records = try FileManager.default.contentsOfDirectory(atPath: "\(SourceFile.repository)/\(folder)")
-        let listed = try text(of: "\(folder)/README.md").captures(#"\((\d{4}-\S+\.md)\)"#)
-        #expect(listed == records.filter { $0 != "README.md" }.sorted())
-    }
 }

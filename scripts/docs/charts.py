@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Draws the charts of the README and of two decision records.
+"""Draws the charts of the README and of the performance page.
 
 Throughput and latency while a city loses power and returns:
 
@@ -9,12 +9,6 @@ Throughput and latency while a city loses power and returns:
 Served load and latency against the offered load. It measures them first, which takes five minutes:
 
     scripts/docs/charts.py overload .build/release/suanpan > docs/images/overload.svg
-
-Memory, CPU time and restart time against the payments stored:
-
-    suanpan bench --case old-payments --payments 50000000 --program OLD --json > before.json
-    suanpan bench --case billion --json > after.json
-    scripts/docs/charts.py storage before.json after.json > docs/images/storage.svg
 """
 import json
 import math
@@ -138,18 +132,6 @@ def city(path):
     image(f"{name} loses power and returns", TIME_LEFT + TIME_WIDTH + 20, bottom + 48, elements, font_size=14)
 
 
-def storage(*paths):
-    results = dict(zip(["before", "after"], (json.load(open(path))["storage"][0]["points"] for path in paths)))
-
-    def curves(key, unit=1):
-        return {name: [(one["payments"] / 1e6, one[key] / unit) for one in points] for name, points in results.items()}
-
-    draw("The costs of one node against the payments that it stores", "payments stored, millions", {
-        "Memory, GB": curves("residentBytes", 1e9),
-        "CPU time a payment, µs": curves("cpuMicros"),
-        "Restart after kill -9, s": curves("restartSeconds")})
-
-
 def measure(program, rate):
     """The result of a load of authorised payments at this rate."""
     load = {"rate": rate, "overload": True, "connections": 16, "authorise": "always", "warm-up": "3s", "for": "10s"}
@@ -183,8 +165,6 @@ def overload(program):
 match sys.argv[1:]:
     case ["city", run]:
         city(run)
-    case ["storage", before, after]:
-        storage(before, after)
     case ["overload", program]:
         overload(program)
     case _:

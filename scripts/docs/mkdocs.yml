@@ -48,9 +48,8 @@ markdown_extensions:
       # The same anchors as on GitHub.
       slugify: !!python/object/apply:pymdownx.slugs.slugify {kwds: {case: lower}}
 
-# The decision records have an index of their own. hooks.py makes the pages under repository/.
+# hooks.py makes the pages under repository/.
 not_in_nav: |
-  /internals/decisions/0*.md
   /repository/
 
 nav:
@@ -58,7 +57,9 @@ nav:
       - Overview: README.md
       - getting-started.md
       - operating/local-cluster.md
+      - operating/load.md
       - operating/console.md
+      - troubleshooting.md
       - glossary.md
   - Test and plan:
       - operating/chaos.md
@@ -115,10 +116,14 @@ nav:
   - Contribute:
       - repository/CONTRIBUTING.md
       - internals/architecture.md
-      - internals/failover.md
+      - internals/consensus.md
+      - internals/storage.md
+      - internals/ledger.md
+      - internals/recovery.md
+      - internals/overload.md
+      - internals/gateway.md
+      - internals/tools.md
       - internals/simulation.md
       - internals/simulation-liveness.md
-      - internals/simulation-findings.md
-      - internals/decisions/README.md
       - repository/CHANGELOG.md
       - repository/SECURITY.md

@@ -2,7 +2,7 @@ import SuanpanClearingModel
 import SuanpanText
 
 /// After a loss, the central bank has booked windows that the ledger no longer has in this form. It books one
-/// difference, and then has the sums of the ledger again (docs/internals/decisions/0037-loss-epochs.md).
+/// difference, and then has the sums of the ledger again (docs/internals/recovery.md#epochs).
 extension CentralBank {
     /// The sums of all windows up to one, less what the central bank has booked.
     package struct Difference: Codable, Hashable, Sendable {

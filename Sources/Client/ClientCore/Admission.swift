@@ -1,7 +1,7 @@
 import SuanpanClearingModel
 
 /// How many new payments a client has under way in one shard, and how long the others may wait for their turn
-/// (docs/internals/decisions/0044-admission.md).
+/// (docs/internals/overload.md#the-client-sheds-an-overload).
 ///
 /// ```
 ///   submit ──▶ queue ──room in the window──▶ lanes, socket, log ──▶ reply ──▶ response delay, if reserved

@@ -32,7 +32,7 @@ package enum BillRefusal: Error, Hashable, Sendable, CustomStringConvertible {
 }
 
 /// Goes through the claims of a bill, and passes each one whose payment can never pay it
-/// (docs/internals/decisions/0027-bill-claims.md). It does no I/O. Every step may be repeated, also from the start.
+/// (docs/internals/ledger.md#bills). It does no I/O. Every step may be repeated, also from the start.
 package struct BillWalk: Sendable {
     package enum Step: Hashable, Sendable {
         /// Submit this claim or inquiry, and pass its result to `submitted`.

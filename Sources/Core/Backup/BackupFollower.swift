@@ -2,7 +2,7 @@ import SuanpanClearingModel
 import SuanpanLogStore
 import SuanpanWire
 
-/// The steps of `suanpan backup` (docs/internals/decisions/0038-backup.md). Each shard has one request for entries
+/// The steps of `suanpan backup` (docs/internals/recovery.md#backups). Each shard has one request for entries
 /// under way, and one for a base.
 ///
 /// ```

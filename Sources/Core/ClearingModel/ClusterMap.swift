@@ -1,4 +1,4 @@
-/// Which nodes a cluster has, and where its replicas belong (docs/internals/decisions/0035-cluster-map.md).
+/// Which nodes a cluster has, and where its replicas belong (docs/internals/consensus.md#the-cluster-map).
 ///
 /// The directory's log has every map. Each node keeps the newest one that it knows in a file, so payments and restarts
 /// need no directory. The map says what is wanted. Only a shard's own log says who its members are.
@@ -41,7 +41,7 @@ public struct ClusterMap: Hashable, Sendable {
         }
     }
 
-    /// A replica has other committed entries than the quorum of its shard (docs/internals/decisions/0043-forks.md).
+    /// A replica has other committed entries than the quorum of its shard (docs/internals/recovery.md#forks).
     public struct Fork: Hashable, Sendable {
         public var shard: ShardID
         public var replica: ReplicaID

@@ -1,4 +1,4 @@
-/// The version of frames, entries, rules, states and files (docs/internals/decisions/0054-upgrades.md).
+/// The version of frames, entries, rules, states and files (docs/internals/storage.md#cluster-versions).
 public struct ClusterVersion: Identifier {
     public let rawValue: UInt8
     @inlinable public init(rawValue: UInt8) { self.rawValue = rawValue }

@@ -1,4 +1,4 @@
-/// How often a cluster was recovered from a loss (docs/internals/decisions/0037-loss-epochs.md). It begins with 0.
+/// How often a cluster was recovered from a loss (docs/internals/recovery.md#epochs). It begins with 0.
 public struct Epoch: Identifier {
     public let rawValue: UInt16
     @inlinable public init(rawValue: UInt16) { self.rawValue = rawValue }
@@ -8,7 +8,7 @@ public struct Epoch: Identifier {
 }
 
 /// The name of an epoch. Two recoveries from one state begin epochs with the same number, but never with the same id
-/// (docs/internals/decisions/0051-disasters.md).
+/// (docs/internals/recovery.md#epochs).
 public struct EpochID: Hashable, Comparable, Codable, Sendable, CustomStringConvertible {
     public var number: Epoch
     /// The random number that the recovery has drawn. It is 0 in epoch 0, and where only the number is known.

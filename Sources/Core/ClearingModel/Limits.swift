@@ -199,7 +199,7 @@ public enum Limits {
     /// A node with fewer free bytes than this on its disk accepts no new work.
     public static let diskReserveBytes = 1 << 30
 
-    // Sorted runs (docs/internals/decisions/0034-runs.md)
+    // Sorted runs (docs/internals/storage.md#the-index)
     /// Ordinals in a memtable, and in a sorted run of the lowest level.
     public static let runRecords = 1 << 18
     /// So many sorted runs merge into one of the next level. The runs of the top level have 2²⁷ ordinals, and never

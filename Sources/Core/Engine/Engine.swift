@@ -7,7 +7,7 @@ import SuanpanWire
 /// bytes, times and finished disk operations come in as arguments, and the work for others goes out as effects.
 ///
 /// The state belongs to five owners. Each calls only those below it, and answers upwards with values. The engine only
-/// hands frames, times and those values to their owner (docs/internals/decisions/0046-owners.md).
+/// hands frames, times and those values to their owner (docs/internals/architecture.md#the-engine).
 ///
 /// ```
 ///   Placement       the cluster map, moves of replicas, transfers of leadership

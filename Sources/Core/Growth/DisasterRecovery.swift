@@ -1,7 +1,7 @@
 import SuanpanClearingModel
 import SuanpanWire
 
-/// The steps of `admin recover` and of a restore (docs/internals/decisions/0037-loss-epochs.md).
+/// The steps of `admin recover` and of a restore (docs/internals/recovery.md#epochs).
 ///
 /// ```
 ///   survey ──▶ confirm ──▶ every survivor takes the epoch's map ──▶ choose ──▶ restore ──▶ lead ──▶ done

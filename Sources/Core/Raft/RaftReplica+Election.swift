@@ -53,7 +53,7 @@ extension RaftReplica {
     /// vote, a commit or a read, and they hand over after their first commit:
     /// - A leader that removes itself, until this change is committed (thesis §4.2.2). Only its log may have it.
     /// - A learner that has refused a candidate for an older log. That candidate takes the learner for a voter, and may
-    ///   need its vote (docs/internals/decisions/0065-electable-on-disk.md).
+    ///   need its vote (docs/internals/consensus.md#raft).
     package var mayCampaign: Bool {
         let isLeaving = memberships.currentIndex > commit && memberships.previous.isVoter(me)
         let isNeeded = hasRefusedOlderLog && memberships.current.isLearner(me)

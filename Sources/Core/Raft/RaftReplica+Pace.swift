@@ -1,6 +1,6 @@
 import SuanpanClearingModel
 
-// Raft's times follow the quorum (docs/internals/decisions/0066-times-follow-the-quorum.md). The times in `Limits` are
+// Raft's times follow the quorum (docs/internals/consensus.md#timeouts). The times in `Limits` are
 // for quick links and disks. The caller measures how slow they are at present, and a replica waits that much longer.
 // Nothing here depends on earlier failures, so the usual times apply again as soon as a quick quorum is there.
 

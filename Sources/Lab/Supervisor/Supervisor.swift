@@ -6,7 +6,7 @@ import SuanpanWire
 import SuanpanWorkspace
 import Synchronization
 
-/// Owns the processes and the faults of one local cluster (docs/internals/decisions/0023-supervisor.md).
+/// Owns the processes and the faults of one local cluster (docs/internals/tools.md#the-supervisor).
 ///
 /// ```
 /// commands, console, experiments ──SupervisorClient──▶ Unix socket ──▶ Supervisor ──▶ nodes, banks, console …

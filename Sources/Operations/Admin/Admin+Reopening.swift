@@ -5,7 +5,7 @@ import SuanpanSettlement
 import SuanpanWire
 import SuanpanWorkspace
 
-/// Ends the wait of recovered shards (docs/internals/decisions/0051-disasters.md). Both ways are harmless to repeat.
+/// Ends the wait of recovered shards (docs/internals/recovery.md#epochs). Both ways are harmless to repeat.
 extension Admin {
     /// Gives the recovered shards back the deposits and withdrawals that they have lost, and tells them so.
     package func returnLostTransfers() async throws {

@@ -3,8 +3,7 @@ import SuanpanText
 
 /// One fault, as a scenario, a command or a button injects it. The catalogue is in docs/reference/scenarios.md.
 ///
-/// A new kind of fault needs a case here, its keys in `FaultFormat`, and its meaning in `ActiveFault`.
-/// Everything else follows from its `scope` and its `Kind.part`.
+/// docs/internals/tools.md#fault-injection says what a new kind of fault needs.
 package enum Fault: Codable, Hashable, Sendable {
     /// The processes end at once. They start again when the fault is over.
     case kill(Target)

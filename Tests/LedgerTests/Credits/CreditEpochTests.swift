@@ -4,7 +4,7 @@ import SuanpanTestKit
 import SuanpanWire
 import Testing
 
-/// docs/internals/decisions/0037-loss-epochs.md.
+/// docs/internals/recovery.md#epochs.
 @Suite("Credits in a new epoch")
 struct CreditEpochTests {
     @Test(

@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2034
-# What the chart's scripts share. docs/internals/decisions/0036-helm.md says who writes what.
+# What the chart's scripts share. docs/internals/tools.md#deployment says who writes what.
 set -euo pipefail
 shopt -s inherit_errexit nullglob
 umask 077

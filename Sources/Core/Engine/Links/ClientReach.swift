@@ -10,7 +10,7 @@ import SuanpanClearingModel
 ///   follower ───────┘
 /// ```
 /// An account is the first participant of a certificate, and `none` stands for all operators and regulators. So more
-/// connections give nobody more weight. docs/internals/decisions/0021-partial-reachability.md has the reasons.
+/// connections give nobody more weight. docs/internals/consensus.md#who-leads has the reasons.
 struct ClientReach {
     /// An account counts as heard for this long after its last bytes.
     static let memory = MonotonicTime.Span.seconds(2)

@@ -1,7 +1,7 @@
 import SuanpanClearingModel
 
 /// Bounds in time what waits for a peer, over all shards, so that votes get through
-/// (docs/internals/decisions/0067-full-links.md).
+/// (docs/internals/overload.md#full-links).
 ///
 /// ```
 ///   written by the engine ──▶ the node's queue ──▶ the kernel's buffer ──▶ left ──▶ on its way ──▶ the peer

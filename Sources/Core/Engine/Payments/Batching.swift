@@ -2,7 +2,7 @@ import SuanpanClearingModel
 
 /// Decides in which loop iterations a node closes the entries of all its shards, and sends their credits. Such an
 /// iteration ends a *round*. Its entries share one write to each peer, and one sync on every node
-/// (docs/internals/decisions/0033-rounds.md).
+/// (docs/internals/overload.md#rounds).
 ///
 /// While requests come one at a time, every iteration ends a round. When a request meets an earlier one that is
 /// undecided, the node is *loaded*: a round then waits for the next tick, or for `Limits.roundRecords`. A node whose

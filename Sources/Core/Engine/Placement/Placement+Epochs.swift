@@ -3,7 +3,7 @@ import SuanpanLedger
 import SuanpanRaft
 import SuanpanWire
 
-/// Enters a new epoch after a loss (docs/internals/decisions/0037-loss-epochs.md).
+/// Enters a new epoch after a loss (docs/internals/recovery.md#epochs).
 ///
 /// ```
 ///   a map of a later epoch ──▶ durable ──▶ all connections end, and all replicas leave their terms

@@ -2,8 +2,8 @@ import SuanpanClearingModel
 import SuanpanRaft
 import SuanpanWire
 
-/// The one ranking of leaders (docs/internals/failover.md). Every replica finds its own handicaps, and tells its peers.
-/// A leader hands over to the voter with the mildest ones, if they are milder than its own.
+/// The one ranking of leaders (docs/internals/consensus.md#who-leads). Every replica finds its own handicaps, and
+/// tells its peers. A leader hands over to the voter with the mildest ones, if they are milder than its own.
 extension Placement {
     private typealias Span = MonotonicTime.Span
 

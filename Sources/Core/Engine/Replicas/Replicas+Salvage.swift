@@ -17,7 +17,7 @@ struct Shortage {
     func covers(_ other: Shortage) -> Bool { entries >= other.entries && runRecords >= other.runRecords }
 }
 
-/// What a disaster recovery can keep of a damaged replica (docs/internals/decisions/0051-disasters.md).
+/// What a disaster recovery can keep of a damaged replica (docs/internals/recovery.md#epochs).
 ///
 /// ```
 ///   ──── missing ──── checkpoint ──────── hole ────────

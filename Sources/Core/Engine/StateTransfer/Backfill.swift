@@ -4,7 +4,7 @@ import SuanpanLogStore
 
 /// Fetches old entries from peers, for one shard at a time. The retained days need these entries, but this
 /// node's log does not have them. Either a snapshot replaced them, or they were damaged. See
-/// docs/internals/decisions/0002-backfill.md.
+/// docs/internals/storage.md#backfill.
 ///
 /// ```
 ///   missing(of:) ──▶ repairRequest ──▶ a peer that has applied them ──▶ repairReply ──▶ checked ──▶ log.appendRepair

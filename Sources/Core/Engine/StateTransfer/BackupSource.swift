@@ -6,7 +6,7 @@ import SuanpanLogStore
 import SuanpanRaft
 import SuanpanWire
 
-/// Serves backups from any replica (docs/internals/decisions/0038-backup.md). It reads for one request at a time, and
+/// Serves backups from any replica (docs/internals/recovery.md#backups). It reads for one request at a time, and
 /// at the pace of other copies, so that payments come first. It keeps no file for a backup.
 final class BackupSource: NodePart {
     private static let maximumWaiting = 4 * (Limits.maximumShards + 1)

@@ -2,7 +2,7 @@ import SuanpanClearingModel
 import SuanpanWire
 
 // With its first entry of an epoch, every shard begins all its streams again, both ways
-// (docs/internals/decisions/0037-loss-epochs.md):
+// (docs/internals/recovery.md#epochs):
 //
 //     source         batches of totals ──▶ batches of new credits
 //     destination    corrects what it has credited, and only then closes windows again

@@ -9,7 +9,7 @@ package struct IndexHit: Hashable, Sendable {
 /// Finds a key in the sorted runs that cover these ordinals; `nil` if they do not have it.
 package typealias SortedRunFinder = (SortedRunKind, IndexKey, Range<Ordinal>) -> IndexItem?
 
-// Where the slots and refund rows are (docs/internals/decisions/0034-runs.md):
+// Where the slots and refund rows are (docs/internals/storage.md#the-index):
 //
 //     ordinal   firstKept          border            horizon                 nextOrdinal
 //     ──────────────┼─────────────────┼─────────────────┼────────────────────────┤

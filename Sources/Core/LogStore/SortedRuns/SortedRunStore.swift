@@ -3,7 +3,7 @@ import SuanpanFileFormats
 import SuanpanLedger
 import SuanpanWire
 
-/// The sorted runs of a node, for all its shards (docs/internals/decisions/0034-runs.md). Like the log, it never
+/// The sorted runs of a node, for all its shards (docs/internals/storage.md#the-index). Like the log, it never
 /// touches the disk itself: it emits disk operations and takes their results.
 ///
 /// ```

@@ -18,8 +18,7 @@ package struct ConsoleLimits: Sendable {
     package init() {}
 }
 
-/// The web page on which people watch payments and inject faults. docs/internals/decisions/0016-console.md lists the
-/// requests.
+/// The web page on which people watch payments and inject faults. `ConsoleRoute` lists the requests.
 ///
 /// ```
 ///  browser ──▶ HTTPServer ──▶ ConsoleGate ──▶ ConsoleService ──queries, commands──▶ ConsoleSource

@@ -10,7 +10,7 @@ import SuanpanReports
 import SuanpanText
 import SuanpanWorkload
 
-/// What a request wants. docs/internals/decisions/0016-console.md explains the list.
+/// What a request wants.
 enum ConsoleRoute: Sendable {
     /// A file of the page. It holds no data, so everybody may have it.
     case file(HTTPResponse)

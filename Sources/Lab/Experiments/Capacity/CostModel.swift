@@ -48,7 +48,7 @@ package struct NodeUse: Codable, Hashable, Sendable {
     }
 }
 
-/// Predicts what a node uses from what it has to do (docs/internals/decisions/0050-plan.md).
+/// Predicts what a node uses from what it has to do (docs/internals/tools.md#the-planner).
 ///
 /// A node works in rounds, each with a write, a sync and some messages. They are the fixed part of its cost. A node
 /// that waits for a core makes fewer and larger rounds, so on a full machine its CPU time hardly rises with the load.

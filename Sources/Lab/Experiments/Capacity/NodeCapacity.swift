@@ -1,6 +1,6 @@
 import SuanpanClearingModel
 
-/// How many payments one node takes within the SLO (docs/internals/decisions/0071-plan-latency.md).
+/// How many payments one node takes within the SLO (docs/internals/tools.md#the-planner).
 ///
 /// The model knows what a payment costs, but no latency. So a node has two limits, and the lower one counts: the CPU
 /// time that the model leaves for payments, and the payments that a node has had in a trial that met the SLO.

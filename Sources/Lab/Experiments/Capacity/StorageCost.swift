@@ -1,7 +1,7 @@
 import SuanpanClearingModel
 import SuanpanText
 
-/// What a node needs for the payments that it keeps (docs/internals/decisions/0034-runs.md).
+/// What a node needs for the payments that it keeps (docs/internals/storage.md#the-index).
 package enum StorageCost {
     /// The bytes that a payment takes in the sorted runs of one replica, and in their filters.
     package struct Index: Codable, Hashable, Sendable {
@@ -39,7 +39,7 @@ package enum StorageCost {
     }
 
     /// The CPU seconds that a payment costs more on a node with a billion payments than on an empty one. Both figures
-    /// are from docs/internals/decisions/0034-runs.md. A follower only merges sorted runs, as with ascending
+    /// are from docs/concepts/performance.md#a-national-day. A follower only merges sorted runs, as with ascending
     /// ids. A leader also probes every filter, because ids that a gateway derives from references are random.
     static let fullFollower = 0.4e-6
     static let fullLeader = 4.2e-6

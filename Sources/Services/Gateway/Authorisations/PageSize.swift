@@ -1,6 +1,6 @@
 import SuanpanGatewayModel
 
-/// How many new authorisation requests one bank gets in a page (docs/internals/decisions/0072-ordinary-day.md).
+/// How many new authorisation requests one bank gets in a page (docs/internals/gateway.md#authorisation-requests).
 ///
 /// A bank sees no new request while it works through a page, and a request usually times out after a second. So a page
 /// has only as many as the bank answers in a quarter of a second more than it needs for a short page. No fixed size

@@ -12,7 +12,7 @@ package protocol TrapOwner: Sendable {
     func perform(_ trap: Trap, with record: Instruction?) async -> Bool
 }
 
-/// Sets the traps for one user's program, by the count of its requests (docs/internals/decisions/0059-traps.md).
+/// Sets the traps for one user's program, by the count of its requests (docs/internals/tools.md#a-users-program).
 ///
 /// A trap withholds, delays or repeats what is true. It never reports a final outcome that the ledger does not have.
 package actor Traps {

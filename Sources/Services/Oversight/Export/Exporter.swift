@@ -6,7 +6,7 @@ import SuanpanCommandSupport
 import SuanpanWire
 import Synchronization
 
-/// Copies all outcomes of a cluster into an archive. docs/internals/decisions/0029-export.md says why it works so.
+/// Copies all outcomes of a cluster into an archive. docs/internals/tools.md#oversight says why it works so.
 ///
 /// ```
 ///   receive ──batch in memory──▶ write ──parts, cursor──▶ check ──▶ manifest or gap

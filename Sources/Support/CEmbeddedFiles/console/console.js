@@ -1,4 +1,4 @@
-// The console's page (docs/internals/decisions/0016-console.md). The server draws everything. This script replaces the
+// The console's page (docs/internals/tools.md#the-console). The server draws everything. This script replaces the
 // sections, opens the dialog with faults or changes of the nodes, and sends commands.
 
 const part = id => document.getElementById(id);

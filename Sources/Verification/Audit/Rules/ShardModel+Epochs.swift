@@ -1,7 +1,7 @@
 import SuanpanClearingModel
 import SuanpanText
 
-// Epochs (docs/internals/decisions/0037-loss-epochs.md).
+// Epochs (docs/internals/recovery.md#epochs).
 
 /// Where a shard stood when it began an epoch.
 struct EpochStart {

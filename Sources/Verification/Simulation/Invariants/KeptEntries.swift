@@ -6,7 +6,7 @@ import SuanpanRaft
 struct KeptEntries: Invariant {
     static let rule =
         "no move lowers the copies of a kept entry below the replicas wanted "
-        + "(docs/internals/decisions/0035-cluster-map.md)"
+        + "(docs/internals/consensus.md#the-cluster-map)"
     private(set) var tally = Tally()
 
     /// `learner` becomes a voter, and `leaver` will go for it.

@@ -42,8 +42,8 @@ struct MajorityCommits: Invariant {
     /// to write, and its last progress.
     private var watches: [(since: UInt64, idleUntil: UInt64, progressAt: UInt64, last: Sample)?]
 
-    /// The shards that have moved once without a gain (decision record 0068). An idle link looks better than a full one
-    /// that is just as narrow, and one lossy link may be luckier than another.
+    /// The shards that have moved once without a gain (docs/internals/consensus.md#who-leads). An idle link looks
+    /// better than a full one that is just as narrow, and one lossy link may be luckier than another.
     private var moved: Set<ShardID> = []
 
     init(shards: Int) { watches = Array(repeating: nil, count: shards) }

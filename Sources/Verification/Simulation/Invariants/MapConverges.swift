@@ -6,7 +6,7 @@ struct MapConverges: Invariant {
     static let rule =
         "maps with one number are equal, and no node goes back to an older one; without faults the moves end, and "
         + "the members are those of the map; no machine is given two replicas of a shard, or its quorum "
-        + "(docs/internals/decisions/0035-cluster-map.md)"
+        + "(docs/internals/consensus.md#the-cluster-map)"
     private(set) var tally = Tally()
     /// The maps by number and by disaster recovery, because two operators may begin the same epoch.
     private var maps: [[UInt64]: ClusterMap] = [:]

@@ -9,7 +9,7 @@ import SuanpanWire
 struct OneHistory: Invariant {
     static let rule =
         "a recovery loses only what every usable survivor and the backup lack, no disk that it has given up enters its "
-        + "epoch, and each subscriber is told what is lost (docs/internals/decisions/0037-loss-epochs.md)"
+        + "epoch, and each subscriber is told what is lost (docs/internals/recovery.md#epochs)"
     private(set) var tally = Tally()
     /// For each shard, the last epoch in which it continued from one replica; 0 = it never did.
     private(set) var lostIn: [Epoch]

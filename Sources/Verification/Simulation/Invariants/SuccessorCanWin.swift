@@ -7,7 +7,7 @@ import SuanpanRaft
 struct SuccessorCanWin: Invariant {
     static let rule =
         "whichever voters the fault budget still lets die, the others can elect a leader from their durable state "
-        + "(docs/internals/decisions/0065-electable-on-disk.md)"
+        + "(docs/internals/consensus.md#raft)"
     private(set) var tally = Tally()
 
     /// What matters for an election on the undamaged disk of a replica.

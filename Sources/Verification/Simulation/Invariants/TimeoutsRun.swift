@@ -7,7 +7,7 @@ import SuanpanLedger
 struct TimeoutsRun: Invariant {
     static let rule =
         "under one leader, timeouts run as fast as time elapses, whatever the wall clocks do "
-        + "(docs/internals/decisions/0019-timeouts-and-clocks.md)"
+        + "(docs/internals/ledger.md#time)"
     private(set) var tally = Tally()
 
     /// A monotonic clock may be a tenth too slow or too fast.

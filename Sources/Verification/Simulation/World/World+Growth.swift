@@ -121,7 +121,7 @@ extension World {
         }
     }
 
-    // MARK: The fault budget (docs/internals/decisions/0003-fault-budget.md)
+    // MARK: The fault budget (docs/internals/simulation.md#the-fault-budget)
 
     /// A node whose disk may be damaged or lost now.
     func victim(_ random: inout SeededRandom) -> Machine? {

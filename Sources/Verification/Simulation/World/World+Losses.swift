@@ -29,7 +29,7 @@ struct Disaster {
     var random: SeededRandom
 }
 
-/// Losses of a majority, and the operators who recover from them (docs/internals/decisions/0037-loss-epochs.md).
+/// Losses of a majority, and the operators who recover from them (docs/internals/recovery.md#epochs).
 extension World {
     var office: SimulatedClient { clients[parameters.clients] }
     var officePlace: Int { machines.count + parameters.clients }

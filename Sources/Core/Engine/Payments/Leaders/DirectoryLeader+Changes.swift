@@ -6,7 +6,7 @@ import SuanpanWire
 ///
 /// The log has no conditions, so the leader must check them against exactly the state to which the change will be
 /// applied. It has that state when its earlier changes are applied. Raft then commits the new entry right behind them,
-/// or not at all (docs/internals/decisions/0063-conditional-changes.md).
+/// or not at all (docs/internals/ledger.md#the-directory).
 extension DirectoryLeader {
     struct Change {
         var command: DirectoryChangeRequest

@@ -5,7 +5,7 @@ import SuanpanRaft
 import SuanpanWire
 
 /// Notifies participants and regulators of payments, and sends authorisation requests to banks.
-/// docs/internals/decisions/0010-subscriptions.md says why it works like this.
+/// docs/internals/ledger.md#notifications says why it works like this.
 ///
 /// ```
 ///   subscribe ──▶ Feed: live ◀── decided(entry) after apply          behind ◀── log, one read a tick (+Past.swift)

@@ -73,7 +73,7 @@ struct Dispute: WireStruct, Equatable {
     }
 }
 
-/// How one replica compares with the other replicas of its shard (docs/internals/decisions/0043-forks.md).
+/// How one replica compares with the other replicas of its shard (docs/internals/recovery.md#forks).
 struct Comparison {
     /// The replica of a connected peer. It is forgotten with the connection: the next one may have another disk.
     struct Other {

@@ -2,7 +2,7 @@ import SuanpanClearingModel
 import SuanpanLogStore
 import SuanpanRaft
 
-/// Compares each replica with those of the peers, in every node heartbeat (docs/internals/decisions/0043-forks.md).
+/// Compares each replica with those of the peers, in every node heartbeat (docs/internals/recovery.md#forks).
 ///
 /// ```
 ///   they differ ──▶ dispute: the two exchange nothing ──▶ a quorum has the other side ─┬─ other entries ──▶ halted

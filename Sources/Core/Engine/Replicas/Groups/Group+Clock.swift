@@ -1,7 +1,7 @@
 import SuanpanClearingModel
 import SuanpanWire
 
-/// When a leader may use its clock (docs/internals/decisions/0019-timeouts-and-clocks.md).
+/// When a leader may use its clock (docs/internals/ledger.md#time).
 extension Group {
     var lastLedgerTime: WallTime {
         switch machine {

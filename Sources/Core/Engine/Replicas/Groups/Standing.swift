@@ -1,7 +1,7 @@
 import SuanpanClearingModel
 import SuanpanWire
 
-/// Why a replica should rather not lead, the gravest last (docs/internals/failover.md).
+/// Why a replica should rather not lead, the gravest last (docs/internals/consensus.md#who-leads).
 package enum Handicap: UInt8, CaseIterable, Sendable {
     case notPreferred, probation, unwanted
     // The others are faults.
