@@ -24,7 +24,8 @@ public struct NodeIdentity: Hashable, Sendable {
     /// The bytes of the identity file: two copies of the same block, with the last generation. A program that does not
     /// know `version` does not start on the directory.
     package func identityFile(generation: UInt64, version: ClusterVersion) -> [UInt8] {
-        let header = FileHeader(magic: FileFormat.identityMagic, version: version, owner: self, number: generation)
+        var header = FileHeader(magic: FileFormat.identityMagic, version: version, owner: self, number: generation)
+        header.isTailZeroed = true
         return header.encoded() + header.encoded()
     }
 
@@ -53,6 +54,9 @@ package struct FileHeader {
     package var number: UInt64
     /// The size of the segment in bytes. 0 in the identity file.
     package var size: Int
+    /// Only in the identity file: whether the last generation began with nothing but zeros behind the end of the log.
+    /// Release 0.1.0 leaves a torn tail where it is, and clears this flag before it writes.
+    package var isTailZeroed = false
 
     package init(magic: UInt64, version: ClusterVersion, owner: NodeIdentity, number: UInt64, size: Int = 0) {
         self.magic = magic
@@ -70,7 +74,7 @@ package struct FileHeader {
         owner.encode(into: &writer)
         writer.u64(number)
         writer.u64(UInt64(size))
-        writer.u32(0)
+        writer.u32(isTailZeroed ? 1 : 0)
         writer.u32(writer.checksum(from: 0))
         writer.zeros(Self.bytes - writer.count)
         return writer.bytes
@@ -88,6 +92,7 @@ extension FileHeader {
         owner = NodeIdentity(bytes, 16)
         number = FileFormat.load(bytes, 40)
         size = Int(truncatingIfNeeded: FileFormat.load(bytes, 48, UInt64.self))
+        isTailZeroed = FileFormat.load(bytes, 56, UInt32.self) & 1 != 0
     }
 
     /// Reads the first undamaged copy in an identity file.

@@ -34,9 +34,9 @@ package struct DiskOperation: Sendable {
         /// Reserves `bytes` for the file, so that later writes need no new space. The reserved space reads as zeros.
         /// → `done`
         case preallocate(FileName, bytes: UInt64)
-        /// Writes zeros to a part of the reserved space, in whole blocks. This makes later syncs faster: the first
-        /// write to reserved space changes the file's extents, and on ext4 this takes half of the time of a sync.
-        /// → `done`
+        /// Writes zeros to a part of the reserved space, in whole blocks. This erases a torn tail, and makes later
+        /// syncs faster: the first write to reserved space changes the file's extents, and on ext4 this takes half of
+        /// the time of a sync. → `done`
         case fill(FileName, offset: UInt64, count: Int)
         /// Writes the slabs one after the other, beginning at `offset`. There are at most 1,024 slabs. → `done`
         case write(FileName, offset: UInt64, [Slab])

@@ -145,6 +145,8 @@ package enum LogEvent: Sendable {
     /// Entries of a shard cannot be read back. If `from` is above `through`, entries may be lost, but the log does not
     /// know which.
     case damaged(ShardID, from: LogIndex, through: LogIndex, file: FileName, offset: Int)
+    /// These bytes behind the end of the log were left by an interrupted write, and are zeros now.
+    case tailCut(FileName, Range<Int>)
     /// The shard has no holes any more, and this is durable. Repairs have filled the holes, or the missing entries are
     /// truncated.
     case holesFilled(ShardID)

@@ -18,9 +18,9 @@ extension NodeLog {
         switch waiter {
         case .ignore: break
         case .recovery: recoveryStep(result, &events)
-        case .identityNamed: if succeeded(result, &events) { identityNamed() }
+        case .identityNamed: if succeeded(result, &events) { startGeneration() }
         case .versionSaved(let version): if succeeded(result, &events) { durableVersion = version }
-        case .recoveredSynced: if succeeded(result, &events) { startGeneration() }
+        case .recoveredSynced: if succeeded(result, &events) { writeIdentity() }
         case .logWrite: _ = succeeded(result, &events)
         case .batchSynced: if succeeded(result, &events) { batchSynced(&events) }
         case .sealed: if succeeded(result, &events) { sealed() }

@@ -74,6 +74,8 @@ package struct NodeLog {
     /// The version that `identity` gets, and the one that it is known to have on disk.
     var requiredVersion = ClusterVersion.first
     var durableVersion = ClusterVersion.first
+    /// Whether release 0.1.0 has written the generation before this one. Known after log replay.
+    package internal(set) var isFromFirstRelease = false
 
     /// Makes a log that has not used the disk yet. Call `recover` next.
     /// - Parameter shards: the shards that may ever have a replica on this node.

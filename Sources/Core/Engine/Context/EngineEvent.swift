@@ -80,6 +80,7 @@ package struct EngineEvent: Sendable {
         case diskFull = "disk_full"
         case diskRecovered = "disk_recovered"
         case segmentExpired = "segment_expired"
+        case tailCut = "torn_tail_cut"
         case checkpoint = "checkpoint_started"
         case checkpointNotWritten = "checkpoint_failed"
         case checkpointDamaged = "checkpoint_damaged"
@@ -169,6 +170,7 @@ package struct EngineEvent: Sendable {
             case .diskFull: (.error, "disk full, no new work is accepted; free space or move the node")
             case .diskRecovered: (.notice, "disk has free space again")
             case .segmentExpired: (.info, "segment expired")
+            case .tailCut: (.warning, "an interrupted write at the end of the log is dropped")
             case .checkpoint: (.info, "checkpoint started")
             case .checkpointNotWritten: (.error, "checkpoint not written")
             case .checkpointDamaged: (.error, "checkpoint damaged; an earlier one is used")

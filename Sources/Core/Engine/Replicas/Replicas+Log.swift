@@ -37,6 +37,8 @@ extension Replicas {
             if let group = groups[shard] { takeCheckpoint(group) }
         case .damaged(let shard, let from, let through, let file, let offset):
             foundDamage(shard, from: from, through: through, file: file, offset: offset)
+        case .tailCut(let file, let bytes):
+            context.emit(.tailCut, ["file": "\(file)", "offset": "\(bytes.lowerBound)", "bytes": "\(bytes.count)"])
         case .holesFilled(let shard): holesFilled(shard)
         case .logStartMoved(let shard, let index, _): groups[shard]?.raft.compact(through: index)
         case .expired(let segment): context.emit(.segmentExpired, ["segment": "\(segment)"])

@@ -36,6 +36,10 @@ final class LogReplay {
     private(set) var highestGeneration: UInt64 = 0
     /// The version in `identity`.
     private(set) var requiredVersion = ClusterVersion.first
+    /// See `FileHeader.isTailZeroed`.
+    private(set) var isTailZeroed = false
+    /// The part of the newest segment behind the end of the log that is not all zeros; `nil` = there is none.
+    private(set) var tornTail: Range<Int>?
     /// Whether `identity` has given the highest generation.
     private var isGenerationKnown = false
 
@@ -124,6 +128,7 @@ final class LogReplay {
             highestGeneration = header.number
             isGenerationKnown = true
             requiredVersion = header.version
+            isTailZeroed = header.isTailZeroed
         }
         readSpare(&disk)
     }
@@ -168,7 +173,7 @@ final class LogReplay {
         reader = SegmentReader(
             number, fileSize: size, usualSize: segments.options.segmentBytes,
             following: segmentFiles.dropFirst().first?.number, lastBatch: lastBatch,
-            owner: owner, checkpoints: newestCheckpoints, &disk)
+            owner: owner, checkpoints: newestCheckpoints, isTailZeroed: isTailZeroed, &disk)
     }
 
     private func takeSegment(_ content: SegmentReader.Content, _ disk: inout DiskRequests) {
@@ -209,6 +214,10 @@ final class LogReplay {
                 active = ActiveSegment(number: number, size: reader.size, resolution, shards: shards.map(\.shard))
                 active.version = reader.version
                 ending = LogEnding(reader, resolution, spare: spare)
+                if ending == .open, reader.zerosFrom > resolution.end {
+                    tornTail = resolution.end..<reader.zerosFrom
+                    damages.append(.tailCut(.segment(number), resolution.end..<reader.zerosFrom))
+                }
             }
             for item in resolution.items { replay(item, segment: number) }
             // The next segment may name the end of a short or erased one, although its first batch, with the fences,

@@ -9,8 +9,8 @@ import SuanpanWire
 /// the generation. So the log never confuses its batches with old batches that an earlier generation left in the file.
 ///
 /// ```
-/// LogReplay ──▶ create the first segment, if there is none ──▶ write the identity file
-///          ──▶ sync the active segment ──▶ write the first batch of this generation ──▶ .recovered
+/// LogReplay ──▶ create the first segment, or zero a torn tail and sync the active segment
+///          ──▶ write the identity file ──▶ write the first batch of this generation ──▶ .recovered
 /// ```
 extension NodeLog {
     /// How far the start of the log has come.
@@ -54,6 +54,7 @@ extension NodeLog {
         requiredVersion = max(requiredVersion, replay.requiredVersion)
         logs = replay.shards.map { ShardLog($0) }
         segments = replay.segments
+        isFromFirstRelease = replay.highestGeneration > 0 && !replay.isTailZeroed
         active = replay.active
         active.ending = replay.ending
         switch active.ending {
@@ -69,7 +70,13 @@ extension NodeLog {
             roll = .awaitingSpare
             advanceRoll()
         } else {
-            writeIdentity()
+            let file = FileName.segment(active.number)
+            if let tail = replay.tornTail {
+                disk.emit(.fill(file, offset: UInt64(tail.lowerBound), count: tail.count), .write, .logWrite)
+            }
+            // Log replay may have read bytes that were only in the page cache, because the process before died before
+            // its sync. Sync them now, before the log relies on them, and before `identity` promises the zeros.
+            disk.emit(.sync(file), .write, .recoveredSynced)
         }
     }
 
@@ -94,14 +101,8 @@ extension NodeLog {
         disk.emit(.syncDirectory, .write, waiter)
     }
 
-    mutating func identityNamed() {
-        durableVersion = requiredVersion
-        // Log replay may have read bytes that were only in the page cache, because the process before died before its
-        // sync. Sync them now, before the log relies on them.
-        disk.emit(.sync(.segment(active.number)), .write, .recoveredSynced)
-    }
-
     mutating func startGeneration() {
+        durableVersion = requiredVersion
         // Everything that log replay found is durable.
         batches.synced = active.address
         active.opening = WriteBatchHeader.generationOpeningFlag
@@ -117,8 +118,7 @@ extension NodeLog {
         advanceRoll()
     }
 
-    /// The first batch of this generation is durable, and the log takes appends from now on. If log replay truncated a
-    /// torn tail, this batch has overwritten the beginning of the tail, so the truncation is durable too.
+    /// The first batch of this generation is durable, and the log takes appends from now on.
     mutating func generationOpened(_ events: inout [LogEvent]) {
         guard case .opening(let found) = phase else { return }
         phase = .running

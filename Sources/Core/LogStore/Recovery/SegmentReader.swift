@@ -46,12 +46,16 @@ struct SegmentReader {
     /// Where the batches end, according to the footer; `nil` = it has none.
     var sealedAt: Int? { footer?.end }
     var isNewest: Bool { following == nil }
+    /// The file has only zeros from this offset on. Known after a scan.
+    var zerosFrom: Int { scan.zerosFrom }
 
     private var owner: NodeIdentity { scan.owner }
     private let following: UInt64?
     /// The number of the last batch in the previous segment.
     private let lastBatch: UInt64
     private let checkpoints: [ShardID: LogIndex]
+    /// See `FileHeader.isTailZeroed`.
+    private let isTailZeroed: Bool
     private var footer: TableFooter?
     /// How many bytes before the table the reader has requested.
     private var summaryBytes = 0
@@ -72,8 +76,9 @@ struct SegmentReader {
     ///   - checkpoints: the index of each shard's newest checkpoint, or 0.
     init(
         _ number: UInt64, fileSize: Int, usualSize: Int, following: UInt64?, lastBatch: UInt64, owner: NodeIdentity,
-        checkpoints: [ShardID: LogIndex], _ disk: inout DiskRequests
+        checkpoints: [ShardID: LogIndex], isTailZeroed: Bool, _ disk: inout DiskRequests
     ) {
+        self.isTailZeroed = isTailZeroed
         self.following = following
         self.fileSize = fileSize
         self.lastBatch = lastBatch
@@ -206,13 +211,13 @@ struct SegmentReader {
         return readRegion(&disk)
     }
 
-    /// Reads a window block by block, and uses zeros for each block that the device cannot read. The first call comes
-    /// after the read of the whole window has failed.
+    /// Reads a window block by block. A block that the device cannot read becomes ones, because zeros would look like a
+    /// torn write. The first call comes after the read of the whole window has failed.
     private mutating func takeBlock(_ block: Slab?, _ disk: inout DiskRequests) -> Content? {
         if isPatching {
             let bytes = block.map { Array($0.bytes) } ?? []
             patchwork += bytes
-            patchwork += repeatElement(0, count: FileFormat.alignment - bytes.count)
+            patchwork += repeatElement(block == nil ? 0xFF : 0, count: FileFormat.alignment - bytes.count)
         }
         isPatching = patchwork.count < min(SegmentScan.window, size - windowStart)
         if isPatching {
@@ -231,7 +236,9 @@ struct SegmentReader {
     }
 
     private func resolve() -> Resolution {
-        let resolution = scan.resolve(lastBatch: lastBatch, isSealed: !isNewest, limit: limit)
+        // A footer names the end itself, and a file without header and batches `isErased`.
+        let judgesTail = isTailZeroed && isNewest && sealedAt == nil && !(isHeaderDamaged && scan.batches.isEmpty)
+        let resolution = scan.resolve(lastBatch: lastBatch, isSealed: !isNewest, limit: limit, judgesTail: judgesTail)
         guard isNewest, let sealedAt, resolution.end < sealedAt else { return resolution }
         // All batches were durable when the footer was written, so this is no torn tail.
         return scan.resolve(lastBatch: lastBatch, isSealed: true, limit: sealedAt)

@@ -27,7 +27,9 @@ extension SegmentScan {
     ///   - lastBatch: the number of the last batch in the previous segment.
     ///   - isSealed: whether a later segment exists. If so, all batches of this segment were on disk once.
     ///   - limit: where the batches of a sealed segment end, if this is known.
-    func resolve(lastBatch: UInt64, isSealed: Bool, limit: Int? = nil) -> Resolution {
+    ///   - judgesTail: whether the last batches were written over zeros, so that `TornWrite` can judge them.
+    ///     Otherwise any flaw in them counts as torn.
+    func resolve(lastBatch: UInt64, isSealed: Bool, limit: Int? = nil, judgesTail: Bool = false) -> Resolution {
         let batches = self.batches.filter { $0.header.end <= limit ?? size }
         let synced = isSealed ? LogAddress(segment: number, offset: size) : highestSynced(of: batches)
         var result = Resolution(lastBatch: lastBatch)
@@ -39,9 +41,8 @@ extension SegmentScan {
                 batches[next].header.number > result.lastBatch
             {
                 let batch = batches[next]
-                // No batch header says that this damaged batch was on disk. So the batch is an interrupted write, and
-                // the log ends before it.
-                if !batch.isIntact, synced <= here {
+                // Nothing shows that this batch was on disk. So it is an interrupted write, and the log ends before it.
+                if !batch.isIntact, synced <= here, !(judgesTail && batch.isDamaged) {
                     RareEvent.tornTailCut.happened()
                     if batch.hasIntactRecordBehindTorn { RareEvent.tornTailWithLaterRecord.happened() }
                     break
@@ -50,8 +51,12 @@ extension SegmentScan {
                 continue
             }
             let later = batches[next...].first { $0.header.number > result.lastBatch }
-            guard synced > here, let later else { break }
-            lose(from: result.end, to: later.header, &result)
+            let isSpoilt = judgesTail && spoiltBlocks[result.end] != nil
+            if let later, synced > here || isSpoilt {
+                lose(from: result.end, to: later.header, &result)
+            } else if !isSpoilt || !loseLast(&result) {
+                break
+            }
         }
         if isSealed, result.end != limit {
             result.items.append(.damage(offset: result.end, shards: .all, hardShards: .all))
@@ -106,5 +111,27 @@ extension SegmentScan {
         result.items += items(records, lost: .damage(offset: offset, shards: .all, hardShards: .all))
         result.end = later.address.offset
         result.lastBatch = max(result.lastBatch, later.number - 1)
+    }
+
+    /// Handles a last batch whose header is damaged. Returns whether its end is known, so that the walk can go on.
+    private func loseLast(_ result: inout Resolution) -> Bool {
+        let offset = result.end
+        guard let salvaged = salvaged[offset] else {
+            result.regions.append(Resolution.Region(offset: offset, count: min(size - offset, Self.window)))
+            return false
+        }
+        let records = salvaged.records.map { record in record.flatMap { $0.header.batch > result.lastBatch ? $0 : nil }
+        }
+        let found = records.compactMap { $0?.header }
+        guard !found.isEmpty || spoiltBlocks[offset] == true else { return false }
+        let isComplete = salvaged.end != nil && found.count == records.count
+        result.isDamaged = true
+        result.items += items(
+            records + (isComplete ? [] : [nil]), lost: .damage(offset: offset, shards: .all, hardShards: .all))
+        let headersEnd = offset + WriteBatchHeader.size + (found.isEmpty ? 0 : records.count) * RecordHeader.size
+        let payloadEnds = found.filter { $0.payloadLength > 0 }.map { Int($0.payloadOffset) + Int($0.payloadLength) }
+        result.end = FileFormat.aligned(payloadEnds.reduce(headersEnd, max))
+        result.lastBatch = found.first?.batch ?? result.lastBatch
+        return isComplete
     }
 }

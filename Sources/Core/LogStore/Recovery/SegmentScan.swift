@@ -16,6 +16,8 @@ struct ScannedBatch {
     var header: WriteBatchHeader
     /// The log records in log order. `nil` stands for a record whose header cannot be read.
     var records: [ScannedRecord?]
+    /// Whether some record is wrong in a way that no interrupted write explains.
+    var isDamaged: Bool
 
     var isIntact: Bool { records.allSatisfy { $0?.isIntact == true } }
 
@@ -54,8 +56,9 @@ enum LogItem {
 ///   ├───────────┤XXXXXXXXXXXXXXXXX├───────────┤    → batch n+1 was on disk once, so it is corrupt. Go on with n+2.
 ///
 ///   batch n     damaged           batch n+2, its `synced` is the end of batch n
-///   ├───────────┤XXXXXXXXXXXXXXXXX├───────────┤    → batch n+1 was perhaps never on disk. The log ends after n.
+///   ├───────────┤XXXXXXXXXXXXXXXXX├───────────┤    → batch n+1 was perhaps never on disk.
 /// ```
+/// In the second case, `TornWrite` decides.
 struct SegmentScan {
     let number: UInt64
     var size: Int
@@ -64,6 +67,11 @@ struct SegmentScan {
     private(set) var batches: [ScannedBatch] = []
     /// Log records from regions without a valid batch header. The key is the offset of the region.
     private(set) var salvaged: [Int: Salvage] = [:]
+    /// The blocks that begin neither with a valid batch header nor with a sector of zeros, by their offsets. The value
+    /// says whether log records may have begun there.
+    private(set) var spoiltBlocks: [Int: Bool] = [:]
+    /// The file has only zeros from this offset on.
+    private(set) var zerosFrom = FileHeader.bytes
 
     static let window = FileFormat.maximumBatchBytes
 
@@ -75,16 +83,22 @@ struct SegmentScan {
         var offset = start
         while offset + WriteBatchHeader.size <= start + bytes.count {
             let rest = UnsafeRawBufferPointer(rebasing: bytes[(offset - start)...])
-            if let header = WriteBatchHeader(
-                rest, at: LogAddress(segment: number, offset: offset), segmentBytes: size, owner: owner)
-            {
+            let address = LogAddress(segment: number, offset: offset)
+            let block = UnsafeRawBufferPointer(rebasing: rest.prefix(FileFormat.alignment))
+            if let header = WriteBatchHeader(rest, at: address, segmentBytes: size, owner: owner) {
                 if header.length > rest.count, !isLast { return offset }
                 let batch = Self.batch(header, rest)
                 batches.append(batch)
+                zerosFrom = max(zerosFrom, header.end)
                 // Clients choose the bytes of their payments, and some may look like a batch header.
                 if batch.isIntact {
                     offset += header.length
                     continue
+                }
+            } else if !TornWrite.isZero(block) {
+                zerosFrom = max(zerosFrom, offset + FileFormat.alignment)
+                if !TornWrite.explains(0..<WriteBatchHeader.size, of: block) {
+                    spoiltBlocks[offset] = !TornWrite.lacksRecords(block, at: address)
                 }
             }
             offset += FileFormat.alignment
@@ -105,7 +119,15 @@ struct SegmentScan {
             else { return nil }
             return scanned(record, bytes, base: header.address.offset)
         }
-        return ScannedBatch(header: header, records: records)
+        let isDamaged = records.enumerated().contains { slot, record in
+            guard record?.isIntact != true else { return false }
+            let start =
+                record.map { Int($0.header.payloadOffset) - header.address.offset }
+                ?? WriteBatchHeader.size + slot * RecordHeader.size
+            let length = record.map { Int($0.header.payloadLength) } ?? RecordHeader.size
+            return length == 0 || !TornWrite.explains(start..<start + length, of: bytes)
+        }
+        return ScannedBatch(header: header, records: records, isDamaged: isDamaged)
     }
 
     /// Compares the checksum of a payload. `base` is the offset of `bytes` in the segment.

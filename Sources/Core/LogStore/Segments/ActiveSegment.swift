@@ -30,6 +30,9 @@ struct ActiveSegment {
     /// Where the table would begin if there were no zeros before it.
     private var tableStart: Int { size - TableFooter.size - table.count }
 
+    /// Summary and table leave the sector at `end` zero. A torn table would otherwise look like a damaged batch.
+    private var lowestTableStart: Int { end + FileFormat.sector }
+
     /// Whether the segment has room for such a batch, and after it still for the summary and the table.
     func fits(bytes: Int, records: Int) -> Bool {
         let table = TableFooter.size + (recordCount + records) * RecordHeader.size
@@ -47,7 +50,7 @@ struct ActiveSegment {
     /// The footer, or `nil` if the batches left no room for the table. Marks for lost log records may have made the
     /// table too long.
     func footer(cluster: ClusterID, lastBatch: UInt64) -> TableFooter? {
-        guard tableStart >= end else { return nil }
+        guard tableStart >= lowestTableStart else { return nil }
         return TableFooter(
             cluster: cluster, segment: number, recordCount: recordCount, lastBatch: lastBatch, end: end,
             flags: tableFlags, tableChecksum: table.withBytes { crc32c($0) })
@@ -65,7 +68,7 @@ struct ActiveSegment {
         }
         let records = table.withBytes { SegmentTable.records(in: $0) } ?? []
         var summary = SegmentSummary(table: records).encoded(for: footer)
-        if tableStart - summary.count < end { summary = [] }
+        if tableStart - summary.count < lowestTableStart { summary = [] }
         let offset = (tableStart - summary.count) / FileFormat.alignment * FileFormat.alignment
         var writer = WireWriter(reserving: size - offset)
         writer.zeros(tableStart - summary.count - offset)

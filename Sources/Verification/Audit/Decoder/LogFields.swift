@@ -33,6 +33,8 @@ struct FileHeader {
     /// The number of the segment.
     var number: UInt64
     var version: ClusterVersion
+    /// In `identity`: whether the last write batches were written over zeros.
+    var isTailZeroed: Bool
 
     private init?(_ bytes: UnsafeRawBufferPointer, _ magic: UInt64) {
         guard bytes.hasHeader(magic) else { return nil }
@@ -40,6 +42,7 @@ struct FileHeader {
         cluster = bytes.cluster(16)
         replica = bytes.replica(32)
         number = bytes.little(40)
+        isTailZeroed = bytes.little(56, UInt32.self) & 1 != 0
     }
 
     init?(segment bytes: UnsafeRawBufferPointer) {

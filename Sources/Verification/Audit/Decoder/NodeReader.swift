@@ -92,12 +92,16 @@ final class NodeReader: NumberedFiles {
 
     /// The header that says whose directory this is.
     func owner() -> FileHeader? {
-        var found = file("identity")?.bytes(0, 2 * FileHeader.size)?.withUnsafeBytes { FileHeader(identity: $0) }
+        var found = identity()
         if found == nil {
             note("\(directory)/identity is missing or damaged; its segments are used instead")
             for number in segments where found == nil { found = header(ofSegment: number) }
         }
         return found
+    }
+
+    private func identity() -> FileHeader? {
+        file("identity")?.bytes(0, 2 * FileHeader.size)?.withUnsafeBytes { FileHeader(identity: $0) }
     }
 
     private func header(ofSegment number: UInt64) -> FileHeader? {
@@ -193,8 +197,9 @@ final class NodeReader: NumberedFiles {
         let resumedAfter = walk.lastBatch
         var bounds = SegmentWalk.Bounds(
             limit: walk.file.size, synced: LogPosition(UInt64.max), generations: generations)
-        let footer = isActive ? nil : footer(of: walk)
+        let footer = footer(of: walk)
         if isActive {
+            bounds.judgesTail = footer == nil && isTailZeroed && !isRunning
             sweep(walk, &bounds)
             // If a process started below the end of what was read, the node has restarted and has removed a part of it.
             let read = LogPosition(segment: walk.number, offset: walk.position)
@@ -221,6 +226,17 @@ final class NodeReader: NumberedFiles {
         // A sealed segment without a footer may have lost its end.
         if losses.contains(records.count) || (!isActive && footer == nil) { noteLoss() }
         self.walk = walk
+    }
+
+    /// Each start may change it, so it is read anew.
+    private var isTailZeroed: Bool { identity()?.isTailZeroed ?? false }
+
+    /// Whether a node has locked the directory. A reader may then see a part of a sector that is being written.
+    private var isRunning: Bool {
+        let lock = memory == nil ? Glibc.open("\(directory)/lock", O_RDONLY | O_CLOEXEC) : -1
+        guard lock >= 0 else { return false }
+        defer { close(lock) }
+        return flock(lock, LOCK_SH | LOCK_NB) != 0
     }
 
     /// Records of any shard may be missing before the next one.

@@ -40,6 +40,9 @@ final class FileWindow {
 ///
 /// It keeps its position and continues there when the file has grown.
 struct SegmentWalk {
+    /// A device writes this many bytes whole or not at all.
+    fileprivate static let sector = 512
+
     let file: DataFile
     let number: UInt64
     let cluster: ClusterID
@@ -63,6 +66,8 @@ struct SegmentWalk {
         /// For each process, where it started to write. Write batches of earlier processes from that address on are no
         /// longer valid.
         var generations: [UInt64: LogPosition]
+        /// Whether a flaw at or above `synced` is damage unless it touches a sector of zeros.
+        var judgesTail = false
 
         func isVoid(_ header: WriteBatchHeader) -> Bool {
             generations.contains { $0.key > header.generation && $0.value <= header.place }
@@ -100,7 +105,8 @@ struct SegmentWalk {
             let known = records.count
             if let header = next(window, bounds) {
                 generations[header.generation] = header.generationStart
-                guard take(header, window, isDurable: header.place < bounds.synced, &records, damage) else {
+                let isDurable = header.place < bounds.synced || bounds.judgesTail && isDamaged(header, window)
+                guard take(header, window, isDurable: isDurable, &records, damage) else {
                     records.removeLast(records.count - known)
                     break
                 }
@@ -109,7 +115,7 @@ struct SegmentWalk {
                 continue
             }
             // This write batch was never known to be durable, so it is a torn tail. The log ends before it.
-            guard place(position) < bounds.synced else { break }
+            guard place(position) < bounds.synced || bounds.judgesTail && hasDamagedHeader(window) else { break }
             isDamaged = true
             salvage(window, &records)
             losses.insert(records.count)
@@ -167,6 +173,23 @@ struct SegmentWalk {
         return true
     }
 
+    /// Whether the write batch has a flaw that touches no sector of zeros, so that no torn write explains it.
+    private func isDamaged(_ header: WriteBatchHeader, _ window: FileWindow) -> Bool {
+        guard let bytes = window.bytes(position, header.length) else { return false }
+        return (0..<header.records).contains { slot in
+            let at = WriteBatchHeader.size + slot * WrittenRecord.size
+            guard let record = WrittenRecord(bytes.slice(at, WrittenRecord.size)), record.batch == header.number else {
+                return !bytes.hasZeroSector(at, WrittenRecord.size)
+            }
+            return !isPayloadGood(record, in: bytes) && !bytes.hasZeroSector(record.offset - position, record.length)
+        }
+    }
+
+    /// Whether the block at `position`, which has no valid header, has more than one byte in its first sector.
+    private func hasDamagedHeader(_ window: FileWindow) -> Bool {
+        window.bytes(position, Self.sector)?.count { $0 != 0 } ?? 0 > 1
+    }
+
     private func isPayloadGood(_ record: WrittenRecord, in batch: UnsafeRawBufferPointer) -> Bool {
         guard record.length > 0 else { return true }
         let start = record.offset - position
@@ -196,5 +219,16 @@ struct SegmentWalk {
         guard record.length > 0 else { return record.isGood = true }
         let bytes = file.bytes(record.offset, min(record.length, WriteBatchHeader.maximumBytes))
         record.isGood = bytes?.withUnsafeBytes { $0.crc() } == record.checksum
+    }
+}
+
+extension UnsafeRawBufferPointer {
+    /// Whether these bytes of a write batch touch a sector that is all zeros.
+    fileprivate func hasZeroSector(_ offset: Int, _ length: Int) -> Bool {
+        let size = SegmentWalk.sector
+        return offset >= 0
+            && stride(from: offset - offset % size, to: Swift.min(offset + length, count), by: size).contains {
+                slice($0, size).allSatisfy { $0 == 0 }
+            }
     }
 }
