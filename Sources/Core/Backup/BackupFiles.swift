@@ -200,3 +200,12 @@ extension BackupFiles {
         try write([Envelope.bytes(map, of: map)], as: Name.map(map.number))
     }
 }
+
+extension BackupFiles {
+    /// How far the newest log file says that each shard is backed up. Reads only the head of that file.
+    package func witness() throws(BackupError) -> Witness? {
+        guard let newest = try names().filter({ Name.numbers(in: $0, of: "log") != nil }).max() else { return nil }
+        let file = try Envelope<Pieces>(newest, in: self, of: nil)
+        return Witness(cluster: file.cluster, file.head.all.map { Witness.Position($0.end) })
+    }
+}

@@ -172,12 +172,16 @@ public enum Limits {
     public static let clockTolerance: UInt64 = 500_000
     /// In microseconds: ten minutes. A node ignores a larger jump of the wall clock against the monotonic clock.
     public static let largestClockCorrection: UInt64 = 600_000_000
-    /// In microseconds: two days. If a node starts with a clock that is further ahead of a log, it writes nothing to
-    /// this log until an operator has confirmed the date.
+    /// In microseconds: ten minutes. If a node starts with a clock that is further ahead of a log, it writes nothing to
+    /// this log until an operator has confirmed the date. The disk may be an old image, or the clock may be wrong.
+    public static let longestSilence: UInt64 = 600_000_000
+    /// In microseconds: two days. It takes the place of `longestSilence` while another part of the cluster works.
     public static let longestOutage: UInt64 = 2 * 86_400_000_000
-    /// In microseconds: one hour. An idle leader writes an empty entry this often, so that only an outage makes a log
-    /// old.
-    public static let idleEntryInterval: UInt64 = 3_600_000_000
+    /// In microseconds: two minutes. An idle leader writes an empty entry this often, so that only an outage makes a
+    /// log old.
+    public static let idleEntryInterval: UInt64 = 120_000_000
+    /// In microseconds: the same for release 0.1.0.
+    public static let firstReleaseIdleEntryInterval: UInt64 = 3_600_000_000
     /// A node closes a link, and dials again, after this silence. A live peer sends node heartbeats.
     public static let linkSilence = MonotonicTime.Span.seconds(1)
     /// How long a node waits for the first reply on a new link. A longer link counts as cut.

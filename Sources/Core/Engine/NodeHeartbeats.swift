@@ -39,6 +39,7 @@ final class NodeHeartbeats: NodePart {
 
     /// Notes what a leader says about its group. The leader may be this node.
     private func measure(against lead: NodeHeartbeat.Leadership) {
+        if lead.canDecide { context.isClusterLive = true }
         guard let commit = lead.commit, let group = replicas.groups[lead.shard], group.raft.term == lead.term else {
             return
         }
@@ -59,7 +60,7 @@ final class NodeHeartbeats: NodePart {
                 .init(
                     shard: $0.shard, term: $0.raft.term, commit: $0.raft.hasCommittedInTerm ? $0.commit : nil,
                     isReady: $0.isReady,
-                    canDecide: $0.clearing.map(payments.canDecide) ?? false,
+                    canDecide: $0.clearing.map(payments.canDecide) ?? ($0.isReady && $0.isCurrent(in: context)),
                     hasRules: $0.isReady && now < $0.clearing?.rules.paysUntil ?? now)
             },
             hashes: replicas.groups.all.flatMap(\.stateHashes),

@@ -117,7 +117,7 @@ package struct DisasterRecovery: Sendable {
     ///   - nodes: some nodes of the cluster. Their map names the others.
     ///   - lost: the nodes whose disks are gone. One that runs on an empty disk need not be named.
     ///   - isForced: whether an epoch begins also if every shard has a leader.
-    ///   - recorded: the epoch that the central bank knows.
+    ///   - recorded: the newest epoch that the central bank or a witness knows.
     ///   - number: random.
     package init(
         nodes: [TopologyNode], lost: [NodeID], backup: Backup? = nil, isForced: Bool = false, recorded: Epoch,
@@ -168,6 +168,10 @@ package struct DisasterRecovery: Sendable {
         unrestored.removeFirst()
         beginRound(.leading)
     }
+
+    /// Whether every survivor has entered the new epoch. From then on the date may be confirmed, because no shard can
+    /// decide anything in the old one.
+    package var hasFenced: Bool { phase == .leading }
 
     /// What the last round has found unfinished, for people.
     package private(set) var waitingFor = "the nodes"

@@ -2,7 +2,7 @@
 public struct Blocker: Codable, Hashable, Sendable {
     /// The most severe first. The raw value is in JSON, and in the label `reason` of `suanpan_shard_blocked`.
     public enum Kind: String, Codable, CaseIterable, Sendable {
-        case clockAheadOfLog, ordinalsUsedUp, rulesAwaited, transfersAwaited, voterAwaited
+        case copiedBack, clockAheadOfLog, ordinalsUsedUp, rulesAwaited, transfersAwaited, voterAwaited
         case shardLost, forked, rulesUnconfirmed
         case timeoutsStopped, creditsDelayed, windowNotClosing, settlementRefused, daysUnsettled
         case runsMissing, runsBehind

@@ -4,7 +4,7 @@ import SuanpanClearingModel
 public enum Operation: Hashable, Sendable {
     /// Lets the node `to` lead the shard; `nil` = the fittest replica. Only the leader of the shard does this.
     case transferLeadership(shard: ShardID, to: NodeID?)
-    /// Confirms the date to a leader whose clock is days ahead of its log. If its clock shows this day, the leader
+    /// Confirms the date to a leader whose clock is far ahead of its log. If its clock shows this day, the leader
     /// follows the clock. Repeat the command until the reply is `done`.
     case confirmDate(shard: ShardID, today: BusinessDay)
     /// Ends a shard's wait after the disaster recovery of this epoch. Repeat the command until the reply is `done`.

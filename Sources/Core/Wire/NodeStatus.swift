@@ -40,6 +40,10 @@ public struct NodeStatus: Codable, Hashable, Sendable {
         public var runningHash: String?
         /// The version of the last entry that this replica has applied.
         public var clusterVersion: ClusterVersion?
+        /// For a leader that has applied the first entry of its term: how far the shard is committed.
+        public var position: Witness.Position?
+        /// True for a leader that awaits the date, and lacks entries that the backup has; otherwise `nil`.
+        public var isBehindBackup: Bool?
 
         public var isLeader: Bool { role == "leader" }
 
@@ -302,6 +306,8 @@ public struct NodeStatus: Codable, Hashable, Sendable {
     public var repairedEntries: UInt64 = 0
     public var missingEntries: [Missing] = []
     public var backfilledEntries: UInt64 = 0
+    /// The time that the node uses; `nil` = it runs release 0.1.0, which names no positions either.
+    public var clock: WallTime?
     /// After the wall clock has jumped: by how many seconds it is ahead of the time that the node uses. Otherwise 0.
     public var clockJumpSeconds = 0
     /// Payments that this node has accepted since it started. A duplicate counts again.

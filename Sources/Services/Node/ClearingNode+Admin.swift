@@ -58,6 +58,8 @@ extension ClearingNode {
             status.shards[index].failoverMs = engine.failoverTime(of: shard)?.milliseconds
             status.shards[index].handOver = engine.handOver(of: shard)
             status.shards[index].runningHash = engine.runningHash(of: shard).map { String($0, radix: 16) }
+            status.shards[index].position = engine.position(of: shard)
+            if engine.isBehindBackup(shard) { status.shards[index].isBehindBackup = true }
             if !engine.isInSync(shard) { status.shards[index].isCatchingUp = true }
             if engine.isStalled(shard) { status.shards[index].isStalled = true }
             let missing = engine.missingRunRecords(of: shard)
@@ -68,6 +70,7 @@ extension ClearingNode {
         status.repairedEntries = engine.metrics.repairedEntries
         status.missingEntries = engine.missingEntries.map { .init(shard: $0.shard, entries: $0.entries) }
         status.backfilledEntries = engine.metrics.backfilledEntries
+        status.clock = engine.clock
         status.clockJumpSeconds = engine.clockJumpSeconds
         status.accepted = engine.metrics.outcomes[Int(Outcome.accepted.rawValue)]
         status.freeBytes = engine.freeBytes

@@ -95,6 +95,7 @@ package final class ClearingNode: NIOScheduledCallbackHandler {
         settings.logOptions.segmentBytes = configuration.disk.segmentBytes
         settings.logOptions.diskReserveBytes = configuration.disk.reserveBytes
         settings.checkpointLagSegments = UInt64((1 << 30) / Limits.segmentBytes)
+        settings.comparedAfter = configuration.comparedAfter
         settings.discardsLog = faults?.discardsLog ?? false
         engine = Engine(configuration: settings, now: clock.monotonic, wall: clock.wall)
     }

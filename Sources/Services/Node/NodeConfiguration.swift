@@ -34,6 +34,8 @@ package struct NodeConfiguration: Sendable {
     package var version: String
     /// The size of a segment of the log, and the free space below which the node takes no new work.
     package var disk = (segmentBytes: Limits.segmentBytes, reserveBytes: Limits.diskReserveBytes)
+    /// See `EngineConfiguration.comparedAfter`.
+    package var comparedAfter = WallTime.zero
 
     package init(
         node: NodeID, listen: (address: String, port: UInt16), adminPort: UInt16, dataDirectory: String,

@@ -23,6 +23,9 @@ package struct EngineConfiguration: Sendable {
     /// The simulator also tries small queues.
     package var shardQueueRecords = Limits.shardQueueRecords
     package var horizonDelay = Limits.horizonDelay
+    /// When a supervisor has started the whole cluster, and will compare its logs with the witnesses. A log that ends
+    /// before this time waits for that, however short the outage was.
+    package var comparedAfter = WallTime.zero
     /// See `NodeFaults.discardsLog`.
     package var discardsLog = false
     /// The maximum number of records in an entry. A single request may exceed it. Tests use a small value, so that

@@ -116,7 +116,7 @@ package struct EngineEvent: Sendable {
             case .recovered: (.notice, "the node has recovered its state from disk")
             case .clockJump: (.error, "the wall clock jumped; payments and business days ignore the jump")
             case .clockRestored: (.notice, "the wall clock is correct again")
-            case .clockAheadOfLog: (.error, "the clock is days ahead of the log; payments wait")
+            case .clockAheadOfLog: (.error, "the log has been silent for long; payments wait")
             case .nodeStalled: (.notice, "this node stalled, and sent nothing for a while")
             case .operation: (.notice, "an operator sent a command")
             case .nodeWaiting: (.notice, "this node waits for an incarnation or a map")

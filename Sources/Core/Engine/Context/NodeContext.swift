@@ -22,6 +22,11 @@ final class NodeContext {
     /// When `wall` was read. During a loop iteration, `now` moves on.
     private(set) var wallReadAt: MonotonicTime
     private(set) var clock: SteadyClock
+    /// How far the clock may have been ahead of a log at the start, in microseconds.
+    var longestSilence = Limits.longestSilence
+    /// Whether this process has heard of a leader that writes entries. Then a part of the cluster has kept running, or
+    /// was confirmed.
+    var isClusterLive = false
     var stall = OwnStall()
     /// The number of this loop iteration.
     var iteration: UInt64 = 1
@@ -93,9 +98,21 @@ final class NodeContext {
     /// The date by this node's clock.
     var today: BusinessDay { configuration.topology.calendar.day(at: wall) }
 
-    /// Whether an idle log needs an entry, so that its age does not look like an outage after a restart.
+    /// Whether an idle log needs an entry, so that it does not look silent after a restart.
     func isStale(_ ledgerTime: WallTime) -> Bool {
-        ledgerTime > .zero && wall > ledgerTime && wall.rawValue - ledgerTime.rawValue >= Limits.idleEntryInterval
+        ledgerTime > .zero && wall > ledgerTime
+            && (wall.rawValue - ledgerTime.rawValue >= Limits.idleEntryInterval || awaitsComparison(ledgerTime))
+    }
+
+    /// Whether a log that ends at this time may be an old image, or show that the clock is wrong.
+    func isSilent(_ ledgerTime: WallTime) -> Bool {
+        if isClusterLive { return clock.isAhead(of: ledgerTime, by: Limits.longestOutage) }
+        return clock.isAhead(of: ledgerTime, by: longestSilence) || awaitsComparison(ledgerTime)
+    }
+
+    /// With a clock before `comparedAfter`, no entry could end the wait.
+    private func awaitsComparison(_ ledgerTime: WallTime) -> Bool {
+        ledgerTime > .zero && ledgerTime < configuration.comparedAfter && configuration.comparedAfter <= wall
     }
 }
 

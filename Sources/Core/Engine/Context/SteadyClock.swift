@@ -14,7 +14,7 @@ import SuanpanClearingModel
 ///     steady clock         12:00:00  12:00:01  12:00:02  12:00:03  12:00:08
 ///
 /// A process that starts takes the wall clock as it is. So if the new time is right, restart the nodes one after the
-/// other. Only its logs can tell such a process that the clock is wrong (`isDaysAhead`).
+/// other. Only its logs can tell such a process that the clock is wrong (`isAhead`).
 struct SteadyClock {
     private var anchor: (now: MonotonicTime, wall: WallTime)
     /// By how many microseconds the wall clock is ahead of the steady clock. 0 while the steady clock follows the wall
@@ -27,12 +27,19 @@ struct SteadyClock {
         startedAt = now
     }
 
-    /// Whether this clock is days ahead of a log's last entry, apart from the time that this process has seen pass.
-    /// Then the clock is wrong, or the cluster was down for days. An empty log says nothing.
-    func isDaysAhead(of ledgerTime: WallTime) -> Bool {
+    /// Whether this clock is more than `limit` microseconds ahead of a log's last entry, apart from the time that this
+    /// process has seen pass. Then the clock is wrong, the cluster was down, or the log is an old image. An empty log
+    /// says nothing.
+    func isAhead(of ledgerTime: WallTime, by limit: UInt64) -> Bool {
         let seen = (anchor.now - startedAt).nanoseconds / 1_000
-        return anchor.wall > ledgerTime && anchor.wall.rawValue - ledgerTime.rawValue > seen + Limits.longestOutage
+        return anchor.wall > ledgerTime && anchor.wall.rawValue - ledgerTime.rawValue > seen + limit
             && ledgerTime > .zero
+    }
+
+    /// Whether a jump back to `wall` repairs a clock that was far ahead of the logs when the process started.
+    private func isRepaired(by wall: WallTime, newestEntry: WallTime) -> Bool {
+        isAhead(of: newestEntry, by: Limits.longestSilence)
+            && wall.rawValue + Limits.largestClockCorrection >= newestEntry.rawValue
     }
 
     /// - Parameter newestEntry: the latest ledger time in the node's logs.
@@ -40,8 +47,10 @@ struct SteadyClock {
         let expected = WallTime(anchor.wall.rawValue + (now - anchor.now).nanoseconds / 1_000)
         // The limit of 2^62 prevents an overflow. Real times are far below it.
         let ahead = Int64(min(wall.rawValue, 1 << 62)) - Int64(min(expected.rawValue, 1 << 62))
-        // If the process has started with a clock that is days ahead, a jump back is the repair.
-        guard ahead.magnitude <= Limits.largestClockCorrection || ahead < 0 && isDaysAhead(of: newestEntry()) else {
+        guard
+            ahead.magnitude <= Limits.largestClockCorrection
+                || ahead < 0 && isRepaired(by: wall, newestEntry: newestEntry())
+        else {
             jumpMicros = ahead
             return expected
         }

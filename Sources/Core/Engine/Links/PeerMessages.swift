@@ -34,7 +34,7 @@ struct NodeHeartbeat: WireStruct, Equatable {
         var commit: LogIndex?
         /// Whether it has applied that entry.
         var isReady = false
-        /// Whether it would decide a payment now: see `ShardAvailability`.
+        /// Whether it would decide a payment now: see `ShardAvailability`. For the directory: whether it `isCurrent`.
         var canDecide = false
         /// Whether it takes new payments by the rules that it has: see `RulesWatch`.
         var hasRules = false

@@ -27,11 +27,15 @@ extension Payments {
                     do: "suanpan admin recover --backup DIR"))
         }
         if let ahead = ledgerAheadMicros(of: group), ahead > Self.aheadTolerance {
+            let why = "ledger time is \(ahead / 1_000_000) s ahead of the clock, so payments with an acceptBy may fail"
+            // The directory has no open days, and the first blocker of a kind speaks for all groups.
+            let open = group.ledger.calendar.openDays(at: group.lastLedgerTime).lowerBound
             found.append(
-                Blocker(
-                    .ledgerTimeAhead,
-                    "ledger time is \(ahead / 1_000_000) s ahead of the clock, so payments with an acceptBy may fail",
-                    do: "check the clocks; if they are right, wait that long"))
+                open > context.today
+                    ? Blocker(
+                        .ledgerTimeAhead, "\(why), and today is closed for good",
+                        do: "if the clocks are right, pay with the date \(open.compactText) in the ids, and no acceptBy")
+                    : Blocker(.ledgerTimeAhead, why, do: "check the clocks; if they are right, wait that long"))
         }
         return found + group.ledger.tableFills.filter { $0.ratio >= Self.fullRatio }.map(Blocker.init)
     }

@@ -67,7 +67,11 @@ final class WindowWatch: NodePart {
 
     /// Reports once that groups wait for an operator to confirm the date.
     private func reportDate() {
-        let group = replicas.groups.all.first { $0.isReady && $0.awaitsDate(in: context) }
+        let group = replicas.groups.all.first {
+            // A supervisor confirms the date within a moment, so that wait is no error.
+            $0.isReady && $0.awaitsDate(in: context)
+                && (context.configuration.comparedAfter == .zero || now - ($0.leaderSince ?? now) >= Self.timeout)
+        }
         defer { hasReportedDate = group != nil }
         guard let group, !hasReportedDate else { return }
         let blocker = replicas.clockAheadOfLog(of: group)

@@ -16,6 +16,7 @@ extension Replicas {
 
     func recovered(_ shards: [RecoveredShard]) {
         startAddress = log.syncedAddress
+        if log.isFromFirstRelease { context.longestSilence += Limits.firstReleaseIdleEntryInterval }
         checkDiskMarks()
         runs.open { [unowned self] error in
             guard let error else { return loadCheckpoints(shards) }
@@ -152,6 +153,7 @@ extension Replicas {
     func enterEpoch(_ group: Group) {
         group.clearing?.rules = RulesWatch()
         group.comparison.search = nil
+        group.isBehindBackup = false
         raft(of: group) { $0.enter(context.map.epoch, lostIn: context.map.lostIn(group.shard), &$1) }
     }
 

@@ -37,6 +37,11 @@ final class BackupSource: NodePart {
             hear(report)
             return links.send(BackupReply(context.map), to: address)
         }
+        if case .entries(let index) = request.part, let group = replicas.groups[request.shard], group.isReady,
+            group.awaitsDate(in: context), request.mapNumber >= context.map.number
+        {
+            group.isBehindBackup = index > group.applied || ClusterMap.epoch(of: request.mapNumber) > context.map.epoch
+        }
         waiting.append((request, address))
         serveWaiting()
     }

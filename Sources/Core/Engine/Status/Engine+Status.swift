@@ -106,6 +106,19 @@ extension Engine {
         replicas.groups[shard].flatMap { $0.isReady ? $0.failoverTime : nil }
     }
 
+    /// How far a shard is committed; `nil` unless this node is its ready leader.
+    package func position(of shard: ShardID) -> Witness.Position? {
+        replicas.groups[shard].flatMap { $0.isReady ? Witness.Position($0.appliedEnd) : nil }
+    }
+
+    /// Whether this node leads the shard, awaits the date, and lacks entries that the backup has.
+    package func isBehindBackup(_ shard: ShardID) -> Bool {
+        replicas.groups[shard].map { $0.isBehindBackup && $0.isReady && $0.awaitsDate(in: context) } ?? false
+    }
+
+    /// The time that this node would give to an entry.
+    package var clock: WallTime { context.wall }
+
     /// The last transfer of a shard's leadership that this node has begun since it started.
     package func handOver(of shard: ShardID) -> NodeStatus.HandOver? { replicas.groups[shard]?.handOver }
 

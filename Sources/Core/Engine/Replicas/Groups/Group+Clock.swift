@@ -10,11 +10,14 @@ extension Group {
         }
     }
 
-    /// Whether the clock is days ahead of the log, and no operator has confirmed its date. One entry with this time
-    /// would close all business days permanently. So the leader writes none.
+    /// Whether the log is silent, and no operator has confirmed the date. The leader then writes no entry: with a wrong
+    /// clock it would close business days permanently, and on an old image it would decide ids a second time.
     func awaitsDate(in context: NodeContext) -> Bool {
-        context.clock.isDaysAhead(of: lastLedgerTime) && confirmedDate != context.today
+        context.isSilent(lastLedgerTime) && confirmedDate != context.today
     }
+
+    /// Whether the log has entries, and goes on.
+    func isCurrent(in context: NodeContext) -> Bool { lastLedgerTime > .zero && mayStamp(in: context) }
 
     /// Whether the node's clock may become the time of an entry.
     func mayStamp(in context: NodeContext) -> Bool {
@@ -30,11 +33,14 @@ extension Group {
 extension Replicas {
     /// What a leader says while it `awaitsDate`.
     func clockAheadOfLog(of group: Group) -> Blocker {
-        let last = context.configuration.topology.calendar.day(at: group.lastLedgerTime)
+        let last = group.lastLedgerTime
+        let day = context.configuration.topology.calendar.day(at: last).compactText
+        let minutes = (max(wall, last).rawValue - last.rawValue) / 60_000_000
         return Blocker(
             .clockAheadOfLog,
-            "the clock of node \(me.node) shows \(context.today.compactText), but the log ends on \(last.compactText)",
-            do: "if this date is wrong, set the clocks; if not: suanpan window calendar confirm --day YYYYMMDD")
+            "the clock of node \(me.node) shows \(context.today.compactText), but the log ends on \(day), "
+                + "\(minutes) min earlier",
+            do: "if the time is wrong, set the clocks; if not: suanpan window calendar confirm --day YYYYMMDD")
     }
 
     /// The refusal of a request that needs an entry, if the group `awaitsDate`.
@@ -54,7 +60,7 @@ extension Replicas {
     /// Carries out `Operation.confirmDate`. The log `isStale`, so the next entry follows at once. With that entry, no
     /// later leader needs the confirmation.
     func confirm(_ date: BusinessDay, for group: Group) -> OperateReply {
-        guard context.clock.isDaysAhead(of: group.lastLedgerTime) else { return OperateReply(.done) }
+        guard context.isSilent(group.lastLedgerTime) else { return OperateReply(.done) }
         guard date == context.today else {
             return OperateReply(
                 .notNow,

@@ -77,6 +77,8 @@ final class Group {
     var checkpointDay = BusinessDay(rawValue: 0)
     /// The date that an operator has confirmed; see `awaitsDate`.
     var confirmedDate: BusinessDay?
+    /// Whether the backup has asked this leader, while it awaited the date, for what follows an entry that it lacks.
+    var isBehindBackup = false
 
     init(wanted: [NodeID], raft: RaftReplica, head: SnapshotHead, ledger: GroupLedger, runs: SortedRunStore) {
         shard = raft.group
