@@ -96,8 +96,9 @@ let sources: [Target] = [
         "Operations/Workspace", imports: "ClearingModel", "Codes", "CommandSupport", "Configuration", "Digests", "FX",
         "FileFormats", "Files", "Settlement", "SuanpanClient", "TLS", "Text", "Wire"),
     coldLibrary(
-        "Operations/Admin", imports: "Backup", "ClearingModel", "ClientCore", "CommandSupport", "Configuration",
-        "Files", "Growth", "HTTP", "ISO20022", "Meters", "Settlement", "SuanpanClient", "TLS", "Text", "Wire",
+        "Operations/Admin", imports: "Backup", "CPlatform", "ClearingModel", "ClientCore", "CommandSupport",
+        "Configuration", "Files", "Growth", "HTTP", "ISO20022", "Meters", "Settlement", "SuanpanClient", "TLS", "Text",
+        "Wire",
         "Workspace", "AsyncAlgorithms", "SystemPackage"),
     coldLibrary(
         "Operations/GatewayProcess", imports: "CMalloc", "Cards", "ClearingModel", "CommandSupport", "Configuration",

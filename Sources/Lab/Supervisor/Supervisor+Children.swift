@@ -54,7 +54,10 @@ extension Supervisor {
             if program.hasOwnSession { options.createSession = true } else { options.processGroupID = 0 }
             let result = try await Subprocess.run(
                 .path(FilePath(executable)), arguments: Arguments(arguments),
-                environment: .inherit.updating([.init(stringLiteral: Self.variable): "\(getpid())"]),
+                environment: .inherit.updating([
+                    .init(stringLiteral: Self.variable): "\(getpid())",
+                    .init(stringLiteral: Self.comparisonVariable): "\(await comparedAfter.rawValue)",
+                ]),
                 platformOptions: options, input: .none, output: .sequence,
                 error: .fileDescriptor(FileDescriptor(rawValue: log), closeAfterSpawningProcess: true)
             ) { process in

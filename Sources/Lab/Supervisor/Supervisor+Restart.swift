@@ -30,6 +30,7 @@ extension Supervisor {
         if overridesFaults {
             try await change { $0.takeFromFaults(nodes.map { Child.node($0).name }, progress: progress) }
         }
+        noteStartByUser()
         let running = now.runningNodes
         var left = nodes.filter { !running.contains($0) } + nodes.filter(running.contains)
         var started: [NodeID] = []

@@ -36,6 +36,9 @@ package actor Supervisor {
     /// Names this supervisor in the leases of its faults.
     let leaseOwner = UInt64.random(in: 1 ... .max)
     var renewal: Task<Void, Never>?
+    /// See `noteStartByUser`.
+    var comparedAfter = WallTime.zero
+    var trustedClockOffset: Int64 = 0
     private(set) var cpuLimits: CPULimits?
     private var lastChange: Task<Void, Never>?
     private var stop: Task<[NodeID], Never>?
@@ -126,8 +129,8 @@ package actor Supervisor {
 
     private func supervise<Value: Sendable>(_ body: @escaping @Sendable () async throws -> Value) async throws -> Value
     {
-        let follower = Task { await followMap() }
-        defer { follower.cancel() }
+        let followers = [Task { await followMap() }, Task { await watchLogs() }]
+        defer { for follower in followers { follower.cancel() } }
         let task = Task(operation: body)
         cancelBody = { task.cancel() }
         if isDown { task.cancel() }
@@ -177,6 +180,7 @@ package actor Supervisor {
         try workspace.checkSpace(for: stopped)
         guard !isDown, now.phase != .stopping else { throw Failure.notRunning(workspace: workspace.root) }
         now.phase = .running
+        noteStartByUser()
         var children = state.hasBanks ? [Child.banks()] : []
         children += try workspace.supervisedGateways().map(Child.gateway)
         if try workspace.supervisedCards() != nil { children += [.issuer, .cardLink] }
@@ -200,6 +204,7 @@ package actor Supervisor {
             _ = try? await change { await $0.forgetFaults() }
             // The gateways need the nodes to finish their open requests.
             await terminate(now.children.filter { $0.child.gateway != nil })
+            if !now.runningNodes.isEmpty { await Self.watchLogs(of: workspace, date: nil) }
             let killed = await terminate(now.runningNodes)
             // The console shows a stopped cluster too, and a new one would have another address.
             await kill(now.children.map(\.name).filter { $0 != Child.consoleName })

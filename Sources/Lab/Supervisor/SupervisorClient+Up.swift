@@ -10,8 +10,12 @@ import SuanpanWorkspace
 extension SupervisorClient {
     /// Starts what does not run, and waits until the cluster can clear payments. A new cluster is bootstrapped, and
     /// imports its generated participants with these net debit caps. Returns the time until every shard had a leader.
+    ///
+    /// - Parameter day: today's date, if the user has typed it.
     @discardableResult
-    package func up(caps: Population.Caps = .realistic, timeout: Duration = .seconds(30)) async throws -> Duration {
+    package func up(
+        caps: Population.Caps = .realistic, day: BusinessDay? = nil, timeout: Duration = .seconds(30)
+    ) async throws -> Duration {
         let began = ContinuousClock.now
         try await startAll()
         let isNew = try await workspace.admin.bootstrap(timeout: timeout) {
@@ -23,7 +27,7 @@ extension SupervisorClient {
         // The cluster may have been stopped for days. Its nodes have the clock of this machine, which the user trusts.
         if !isNew {
             try await followClock(timeout: timeout)
-            try await workspace.admin.confirm(date: workspace.topology().calendar.day(at: Clocks.wall()))
+            try await workspace.admin.confirm(date: day.map { .typed($0) } ?? .clock, timeout: timeout)
         }
         try await importParticipants(caps: caps, timeout: timeout)
         try await awaitBanks()

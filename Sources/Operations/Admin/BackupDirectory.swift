@@ -12,6 +12,12 @@ package final class BackupDirectory: BackupFiles {
 
     package init(_ path: String) { self.path = path }
 
+    /// `nil` if the place is on another machine.
+    convenience init?(place: String) {
+        self.init(String(place.drop { $0 != ":" }.dropFirst()))
+        guard self.place == place else { return nil }
+    }
+
     /// `HOST:DIRECTORY`, as a `BackupReport` has it.
     var place: String {
         let resolved = realpath(path, nil)

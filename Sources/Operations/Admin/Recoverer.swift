@@ -55,9 +55,13 @@ package struct Recoverer: Sendable {
         }
         // Without its books, the central bank learns of the epoch from the next settlement.
         let books = try workspace.hasCentralBankFiles() ? workspace.centralBank() : nil
+        // Shards on old images have leaders, and need a new epoch all the same.
+        let isCopiedBack = needsEmptyDisks ? false : try await admin.compareLogs().copiedBack != nil
+        // Only a later epoch overrules a witness.
+        let witnessed = [try? workspace.witness(), workspace.centralBankWitness()].flatMap { $0?.positions ?? [] }
         var recovery = DisasterRecovery(
-            nodes: known.nodes, lost: running == nil ? lost : gone, backup: saved, isForced: isForced,
-            recorded: books?.epoch ?? ClusterMap.epoch(of: state.mapNumber),
+            nodes: known.nodes, lost: running == nil ? lost : gone, backup: saved, isForced: isForced || isCopiedBack,
+            recorded: witnessed.map(\.epoch).reduce(books?.epoch ?? ClusterMap.epoch(of: state.mapNumber), max),
             number: .random(in: 1 ... .max), now: Clocks.monotonic())
         // Without the books, nobody knows what was paid out.
         recovery.hasCentralBank = books?.transfers.isEmpty != true
@@ -79,6 +83,7 @@ package struct Recoverer: Sendable {
                         waitingFor: "the recovery", timeout,
                         state: "\(recovery.waitingFor). See 'suanpan cluster status', and repeat the command")
                 }
+                if recovery.hasFenced { try await confirmDate(of: known) }
                 try await Task.sleep(for: .milliseconds(100))
                 recovery.resume(now: Clocks.monotonic())
             case .confirm(let plan):
@@ -87,9 +92,9 @@ package struct Recoverer: Sendable {
                 if needsEmptyDisks, let living = plan.map.survivors.first(where: { $0.since <= led }) {
                     throw isLiving(living.replica.node)
                 }
-                warnOfAge(of: plan)
+                warnOfAge(of: plan, known.calendar)
                 warnOfLostWindows(in: plan)
-                try await askForBackup(before: plan)
+                try await askForBackup(before: plan, isForced: isForced || isCopiedBack)
                 try await confirm(plan)
                 epoch = plan.map.epoch
                 try record(plan, in: files, after: recovery.earlier)
@@ -178,15 +183,27 @@ package struct Recoverer: Sendable {
         return backup
     }
 
-    private func warnOfAge(of plan: DisasterRecovery.Plan) {
+    private func warnOfAge(of plan: DisasterRecovery.Plan, _ calendar: ClearingCalendar) {
         let oldest = plan.sources.map(\.end.ledgerTime).filter { $0 > .zero }.min()
-        guard !isRehearsal, let oldest, oldest.rawValue + Limits.longestOutage < Clocks.wall().rawValue else { return }
+        let now = Clocks.wall()
+        guard !isRehearsal, let oldest, oldest.rawValue + Limits.longestOutage < now.rawValue else { return }
         progress(
-            "the logs are days old: while this runs, confirm the date with 'suanpan window calendar confirm'")
+            "the logs are days old, so this also confirms that today is \(calendar.day(at: now).compactText). If it is "
+                + "not, set the clocks first")
+    }
+
+    /// A silent log would never begin the epoch. The operator has accepted the loss, so no witness is asked.
+    private func confirmDate(of topology: ClusterTopology) async throws {
+        guard let waiting = try? await admin.survey().awaitingDate, !waiting.isEmpty else { return }
+        do {
+            try await admin.confirm(topology.calendar.day(at: Clocks.wall()), to: waiting, timeout: .seconds(1))
+        } catch let failure as Failure where failure.code == .unavailable {
+            // The next pause tries again.
+        }
     }
 
     /// Refuses to lose payments that the cluster's backup may have.
-    private func askForBackup(before plan: DisasterRecovery.Plan) async throws(Failure) {
+    private func askForBackup(before plan: DisasterRecovery.Plan, isForced: Bool) async throws(Failure) {
         // A node that was away may have a map from before the backup began.
         let known = (try? await admin.reports())?.backup?.place ?? plan.map.backup
         guard let place = known.isEmpty ? backup.map({ BackupDirectory($0).place }) : known, !skipsBackup else {

@@ -275,7 +275,7 @@ package struct Settler: Sendable {
     /// `nil` = no reply has come.
     private func book(_ settlement: Settlement) async throws -> CentralBank.Booking? {
         if admin.processes?.isCentralBankDown == true { return nil }
-        let (booking, isLost, delay) = try await workspace.atCentralBank { bank in
+        let (booking, isLost, delay) = try await admin.atCentralBank { bank in
             (try bank.settle(settlement, at: Clocks.wall()), bank.losesReply(), bank.behaviour.delayMilliseconds)
         }
         try await Task.sleep(for: .milliseconds(delay))

@@ -3,6 +3,7 @@ import SuanpanCommandSupport
 import SuanpanFiles
 import SuanpanSettlement
 import SuanpanText
+import SuanpanWire
 import Synchronization
 
 /// The simulated central bank is a file, and no process. Whoever asks locks the file, changes the books, and writes
@@ -18,6 +19,8 @@ extension Workspace {
         /// Grows with each change of money. The revision file has the number too, so a lost or older file is noticed.
         var revision = 0
         var books = CentralBank()
+        /// What the workspace had noted of the logs when money last moved.
+        var witness: Witness?
     }
 
     /// What this process has last read or written. The file is read for every order, but decoded only if it has other
@@ -32,6 +35,9 @@ extension Workspace {
 
     /// New books if no money has moved yet. Throws an error if the file is lost, older, or of another cluster.
     package func centralBank() throws(Failure) -> CentralBank { try stored().books }
+
+    /// `nil` = the books are not here, cannot be used, or know no position.
+    package func centralBankWitness() -> Witness? { try? stored().witness }
 
     private func stored() throws(Failure) -> Stored {
         let state = try state()
@@ -98,6 +104,10 @@ extension Workspace {
         guard stored.books != before else { return reply }
         if stored.books.transfers != before.transfers || stored.books.bookings != before.bookings {
             stored.revision += 1
+            if let noted = try? witness() {
+                stored.witness = stored.witness ?? noted
+                stored.witness?.note(noted.positions)
+            }
         }
         let text = JSON.text(stored) + "\n"
         try FileStore.replace(centralBankFile, with: text, mode: 0o600)

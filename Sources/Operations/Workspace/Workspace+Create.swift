@@ -116,6 +116,8 @@ extension Workspace {
             try FileStore.makeDirectory(dataDirectory(node.id), mode: 0o700)
         }
         try FileStore.replace(centralBankRevisionFile, with: "0\n", mode: 0o600)
+        // Release 0.1.0 leaves this file when it purges, and a topology may give the new cluster the same id.
+        try FileStore.removeAll(witnessFile)
         // Do this last. It marks the cluster as complete.
         try FileStore.move(unfinishedFile, to: stateFile)
         KnownClusters.add(self, topology.cluster)
@@ -140,11 +142,12 @@ extension Workspace {
     private func removeFiles() throws(Failure) {
         let paths = [
             certificates.directory, topologyFile, logDirectory, centralBankFile, targetFile, agreementFile,
-            settlementRefusalFile, centralBankRevisionFile, gatewayPath, gatewayDirectory, ratesFile,
+            settlementRefusalFile, centralBankRevisionFile, gatewayPath, gatewayDirectory, ratesFile, witnessFile,
         ]
         for path in nodesWithFolder.map(nodeDirectory) + paths { try FileStore.removeAll(path) }
         // What killed commands have half written.
-        let temporary = #/((cluster|central-bank|prometheus-targets)\.json|(topology|gateway)\.yaml)\.[0-9]+\.tmp/#
+        let temporary =
+            #/((cluster|central-bank|prometheus-targets|witness)\.json|(topology|gateway)\.yaml)\.[0-9]+\.tmp/#
         for name in FileStore.names(root) ?? [] where name.wholeMatch(of: temporary) != nil {
             try FileStore.removeAll("\(root)/\(name)")
         }

@@ -12,7 +12,7 @@ extension Workspace {
         + [
             ".gitignore", "agreements.csv", "central-bank.*", "certificates", "cluster.json*", "cluster.lock", "codes",
             "gateway", "gateway.yaml", "logs", "node-[0-9]*", "prometheus-targets.json", "rates.csv",
-            "settlement-refused.txt", "topology.yaml",
+            "settlement-refused.txt", "topology.yaml", "witness.json",
         ].map { "/\($0)\n" }.joined()
 
     /// Writes `.gitignore`, or adds to the user's. Does nothing if that was done before.
@@ -25,8 +25,10 @@ extension Workspace {
 
     /// Removes `.gitignore`, unless it has rules of the user.
     func removeIgnoreFile() throws(Failure) {
-        if [Self.everything, Self.ownFiles].contains(FileStore.read(ignoreFile)) {
-            try FileStore.removeAll(ignoreFile)
+        // An earlier release has listed fewer files.
+        guard let rules = FileStore.read(ignoreFile), rules == Self.everything || Self.ownFiles.hasPrefix(rules) else {
+            return
         }
+        try FileStore.removeAll(ignoreFile)
     }
 }

@@ -11,6 +11,7 @@
 #include <sys/file.h>
 #include <sys/resource.h>
 #include <sys/statvfs.h>
+#include <sys/timex.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -23,6 +24,12 @@ static uint64_t clock_nanoseconds(clockid_t clock) {
 // CLOCK_BOOTTIME also runs while the machine sleeps. So a leader notices that it has not heard from its voters.
 uint64_t suanpan_monotonic_nanoseconds(void) { return clock_nanoseconds(CLOCK_BOOTTIME); }
 uint64_t suanpan_wall_microseconds(void) { return clock_nanoseconds(CLOCK_REALTIME) / 1000; }
+
+// The test of timedatectl. STA_UNSYNC would not do: chrony leaves it set unless it also keeps the hardware clock.
+bool suanpan_is_clock_synchronised(void) {
+    struct timex state = {0};
+    return adjtimex(&state) >= 0 && state.maxerror < 16000000;
+}
 uint64_t suanpan_thread_cpu_nanoseconds(void) { return clock_nanoseconds(CLOCK_THREAD_CPUTIME_ID); }
 
 uint64_t suanpan_process_cpu_nanoseconds(void) {

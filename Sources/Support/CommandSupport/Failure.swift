@@ -13,7 +13,7 @@ package struct Failure: Error, Hashable, Codable, Sendable, CustomStringConverti
         case nodeUnreachable, nodeRefused, noSuchTarget, faultsDisabled, certificate
         // The cluster and its directory.
         case unavailable, refused, alreadyBootstrapped, notConfirmed, wouldLoseData, recoveryRefused, mapChangeRefused
-        case unknownParticipant, notFound, notAllowed
+        case copiedBack, unknownParticipant, notFound, notAllowed
         // Payments.
         case outcomeUnknown, idConflict, notResumable, billRefused, invalidQRCode, notRefundable, expired
         // Settlement.

@@ -82,15 +82,6 @@ struct BackupRehearse: AsyncParsableCommand {
         try await workspace.awaitRecoveryReplies(for: timeout.duration)
         let began = ContinuousClock.now
         func seconds() -> Double { ((ContinuousClock.now - began) / .milliseconds(100)).rounded() / 10 }
-        // With a backup that is days old, the shards wait for an operator to confirm the date.
-        let calendar = try workspace.topology().calendar
-        let confirming = Task {
-            while true {
-                try await Task.sleep(for: .seconds(2))
-                try? await workspace.admin.confirm(date: calendar.day(at: Clocks.wall()))
-            }
-        }
-        defer { confirming.cancel() }
         var recoverer = Recoverer(workspace.admin)
         recoverer.backup = target
         recoverer.isRehearsal = true

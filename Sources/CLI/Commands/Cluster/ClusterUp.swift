@@ -1,6 +1,7 @@
 import ArgumentParser
 import ServiceLifecycle
 import SuanpanAdmin
+import SuanpanClearingModel
 import SuanpanCommandSupport
 import SuanpanFiles
 import SuanpanSupervisor
@@ -22,7 +23,8 @@ struct ClusterUp: AsyncParsableCommand {
             fit it.
 
             The command trusts this machine's clock, and a business day that has closed never opens again. If the \
-            clock is wrong, set it first.
+            clock is wrong, set it first. A cluster that was down for over 30 days needs --day. If the nodes' data is \
+            older than this workspace, the central bank or the backup remembers, nothing is decided.
 
             The command that starts the cluster supervises its nodes, gateway and simulated banks. They end with it.
 
@@ -41,6 +43,7 @@ struct ClusterUp: AsyncParsableCommand {
     @Option(help: "The CPU limit of each node in cores, as in 0.4 (default: no limit).") var cpus: Double?
     @Option(help: "The name or IP address by which other containers call the gateway (default: only loopback).")
     var gatewayHost: String?
+    @Option(help: "Today in the calendar's zone, as YYYYMMDD, after a stop of over 30 days.") var day: BusinessDay?
     @Flag(help: "Leave the cluster running in the background, and return.") var detach = false
     @Flag(help: "Only check and print the topology.") var dryRun = false
     @OptionGroup var output: OutputOptions
@@ -132,7 +135,7 @@ struct ClusterUp: AsyncParsableCommand {
     /// Starts what does not run, prints the status, and returns the exit code.
     private func bringUp(_ supervisor: SupervisorClient) async throws -> Int32 {
         if cluster.cardLink { try workspace.addCardLink() }
-        try await supervisor.up()
+        try await supervisor.up(day: day)
         if let host = try workspace.supervision()?.gatewayHost, let first = try workspace.state().gateways.first {
             Terminal.note("for other containers, the gateway is \(host.url(port: first.port)), on \(host.address)")
         }

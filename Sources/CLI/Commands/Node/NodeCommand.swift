@@ -2,6 +2,7 @@ import ArgumentParser
 import Logging
 import SuanpanConfiguration
 import SuanpanNode
+import SuanpanSupervisor
 import SuanpanText
 
 extension LogFormat: ExpressibleByArgument {}
@@ -35,6 +36,7 @@ struct NodeCommand: ParsableCommand {
             metrics: file.metrics.map { (address: $0.address, port: $0.port) },
             version: Suanpan.version)
         if file.hasSmallDisk { configuration.disk = NodeFile.smallDisk }
+        configuration.comparedAfter = Supervisor.comparedAfterOfParent
         let logLevel = Logger.Level(rawValue: file.logLevel) ?? .info
         try ClearingNode.run(configuration, logLevel: logLevel, logFormat: logFormat ?? file.logFormat)
     }

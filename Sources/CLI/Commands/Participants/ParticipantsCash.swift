@@ -100,7 +100,7 @@ struct CashOptions: ParsableArguments {
         }
         let progress: CentralBank.TransferProgress
         do {
-            progress = try await location.workspace.atCentralBank { [day] in
+            progress = try await location.workspace.admin.atCentralBank { [day] in
                 try $0.received(result, of: transfer, today: day)
             }
         } catch {

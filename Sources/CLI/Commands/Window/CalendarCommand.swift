@@ -164,6 +164,7 @@ struct CalendarOpenNext: AsyncParsableCommand {
         try await CalendarCommand.changeOverrides(in: location.workspace, output) { overrides, usual in
             overrides.openedThrough = usual.upperBound.next
         }
+        var open = day
         for shard in try await client.livingShards() {
             let isOpen = try await waitUntil(every: .milliseconds(20), for: .seconds(5)) {
                 (try? await client.testDay(of: shard)) ?? .none >= day
@@ -171,28 +172,41 @@ struct CalendarOpenNext: AsyncParsableCommand {
             guard isOpen else {
                 return Terminal.note("\([shard].named) has not opened the day yet: see 'suanpan window calendar'")
             }
+            open = max(open, try await client.payableDay(of: shard))
         }
-        output.remark("business day \(day.compactText) is open")
+        let closed = open > day ? "business day \(day.compactText) has closed for good; " : ""
+        output.remark("\(closed)business day \(open.compactText) is open")
     }
 }
 
 struct CalendarConfirm: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "confirm", abstract: "Confirm the date, after the cluster was down for more than two days.",
+        commandName: "confirm", abstract: "Let the cluster go on after all of it was down for over ten minutes.",
         discussion: """
-            The shards then close all earlier business days permanently. So check the date first. A local \
-            cluster needs no confirmation: 'cluster up' trusts the clock of this machine.
+            The command refuses if this workspace, the central bank or the backup knows entries that the logs lack. \
+            Otherwise the shards close all earlier business days permanently. So check the date first. On a local \
+            cluster, 'cluster up' does the same.
+
+            Without --day it takes this machine's date, if the kernel calls the clock synchronised, and the logs are \
+            at most 30 days old.
 
             Example:
               suanpan window calendar confirm --day $(TZ=UTC-8 date +%Y%m%d)
             """)
     @OptionGroup var location: WorkspaceOptions
     @Option(help: "Today in the calendar's zone, as YYYYMMDD. Do not take it from the nodes' clocks.")
-    var day: BusinessDay
+    var day: BusinessDay?
     @OptionGroup var output: OutputOptions
 
+    private struct Result: Encodable {
+        let date: String
+        let confirmed: Bool
+    }
+
     func run() async throws {
-        try await location.workspace.admin.confirm(date: day)
-        output.render(["date": day.compactText], text: "all shards follow their clocks")
+        let workspace = location.workspace
+        let hasWaited = try await workspace.admin.confirm(date: day.map { .typed($0) } ?? .synchronisedClock)
+        let date = try day ?? workspace.topology().calendar.day(at: Clocks.wall())
+        output.render(Result(date: date.compactText, confirmed: hasWaited), text: "all shards follow their clocks")
     }
 }

@@ -69,6 +69,8 @@ struct SettleCommand: AsyncParsableCommand {
         }
         try await untilInterrupted { [settler] in
             if follow { Terminal.note("settling each window as soon as it is closed, until Ctrl-C") }
+            let watcher = follow ? Task { await watchLogs() } : nil
+            defer { watcher?.cancel() }
             do {
                 var hasSettled = false
                 let open = try await settler.run(follows: follow) {
@@ -83,6 +85,23 @@ struct SettleCommand: AsyncParsableCommand {
                 throw ExitCode(ExitStatus.interrupted)
             }
         }
+    }
+
+    /// The agent is the process that stays in a deployment's workspace. So it keeps that witness current, and lets the
+    /// cluster go on after an outage.
+    private func watchLogs() async {
+        var reported: Failure?
+        repeat {
+            do {
+                try await location.workspace.admin.watchLogs(date: .synchronisedClock)
+                reported = nil
+            } catch let failure as Failure where [.copiedBack, .notConfirmed, .refused].contains(failure.code) {
+                if failure != reported { Terminal.note("\(failure)") }
+                reported = failure
+            } catch {
+                // The settler reports a cluster that is down.
+            }
+        } while (try? await Task.sleep(for: Admin.witnessInterval)) != nil
     }
 }
 

@@ -34,7 +34,8 @@ extension Payments {
                 open > context.today
                     ? Blocker(
                         .ledgerTimeAhead, "\(why), and today is closed for good",
-                        do: "if the clocks are right, pay with the date \(open.compactText) in the ids, and no acceptBy")
+                        do: "if the clocks are right, pay with the date \(open.compactText) in the ids, and no acceptBy"
+                    )
                     : Blocker(.ledgerTimeAhead, why, do: "check the clocks; if they are right, wait that long"))
         }
         return found + group.ledger.tableFills.filter { $0.ratio >= Self.fullRatio }.map(Blocker.init)

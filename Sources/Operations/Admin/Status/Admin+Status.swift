@@ -26,11 +26,11 @@ extension Admin {
         return try await nodes.statuses(workspace.state(), now).reports
     }
 
-    /// Like `survey`. Also requests the moves, and inspects the disks and certificates of nodes that are not in sync.
+    /// Like `compareLogs`. Also requests the moves, and inspects disks and certificates of nodes that are not in sync.
     package func status(_ topology: ClusterTopology? = nil) async throws -> ClusterStatus {
         let known = try workspace.state()
         func look() async throws -> ClusterStatus {
-            var status = try await survey(topology)
+            var status = try await compareLogs(topology)
             guard let leader = status.directory.leader else { return status }
             status.changes = try await Nodes(of: workspace, topology).census(of: leader).flatMap { .init($0) }
             return status

@@ -199,7 +199,8 @@ extension ClusterStatus {
     private var blockerReasons: [String] {
         // If one shard is unavailable, all others wait for its credits. Such consequences are not reported.
         let hasCause = !leaderless.isEmpty || !blockedShards.isEmpty || stoppedCredits != nil
-        let consequences: [Blocker.Kind] = hasCause ? [.creditsDelayed, .windowNotClosing] : []
+        var consequences: [Blocker.Kind] = hasCause ? [.creditsDelayed, .windowNotClosing] : []
+        if copiedBack != nil { consequences.append(.clockAheadOfLog) }
         return (blockers ?? []).filter { !consequences.contains($0.reason.kind) }.map { blocked in
             let prefix = blocked.shards.isEmpty ? "" : "in \(ShardList(blocked.shards).named), "
             return "\(prefix)\(blocked.reason.why): \(blocked.reason.advice)"

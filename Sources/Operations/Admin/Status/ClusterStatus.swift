@@ -63,6 +63,8 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
         package var why: String?
         /// `nil` for a node that does not respond.
         package var versions: NodeStatus.Versions?
+        /// The time that the node uses; `nil` = it does not respond, or runs release 0.1.0.
+        package var clock: WallTime?
     }
 
     package struct NotVoting: Codable, Hashable, Sendable {
@@ -97,6 +99,11 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
         package var isStalled: Bool?
         /// How far the leader is with windows and credits; `nil` without a leader, and for the directory.
         package var windows: NodeStatus.Windows?
+        /// How far the group is committed; `nil` unless a ready leader and a quorum in its term have responded. So it
+        /// is never that of a leader that was replaced before the survey.
+        package var position: Witness.Position?
+        /// True if the group awaits the date, and lacks entries that the backup has; otherwise `nil`.
+        package var isBehindBackup: Bool?
     }
 
     /// One kind of blocker, with the message of the first shard that has it.
@@ -257,7 +264,9 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
         let lags = lags(groups, reports: reports)
         for (index, node) in nodes.enumerated() {
             nodes[index].lag = lags[node.id]
-            nodes[index].versions = reports.first { NodeID($0.node) == node.id }?.versions
+            let report = reports.first { NodeID($0.node) == node.id }
+            nodes[index].versions = report?.versions
+            nodes[index].clock = report?.clock
         }
         var status = ClusterStatus(nodes: nodes, shards: Array(groups.dropFirst()), directory: groups[0])
         if processes == nil { status.isElsewhere = true }
@@ -317,6 +326,10 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
         let voters = members?.filter { $0.part == "voter" } ?? []
         let wanted = placement.nodes
         let replicas = (voters.count >= wanted.count ? voters : members)?.map { NodeID($0.node) } ?? wanted
+        let current = views.filter { view in
+            view.shard.term == term && voters.contains { NodeID($0.node) == view.node }
+        }
+        let hasQuorum = leader?.shard.term == term && current.count > voters.count / 2
         return Group(
             id: placement.shard, leader: leader?.shard.term == term ? leader?.node : followed?.node, term: term,
             commit: leader?.shard.commit ?? views.map(\.shard.commit).max() ?? 0,
@@ -325,7 +338,8 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
             directoryVersion: leader?.shard.directoryVersion ?? views.map(\.shard.directoryVersion).max() ?? 0,
             openDays: (followed ?? leader)?.shard.openDays, failoverMs: leader?.shard.failoverMs,
             handOver: views.compactMap(\.shard.handOver).max { $0.term < $1.term }, isStalled: leader?.shard.isStalled,
-            windows: leader?.shard.windows)
+            windows: leader?.shard.windows, position: hasQuorum ? leader?.shard.position : nil,
+            isBehindBackup: leader?.shard.isBehindBackup)
     }
 
     /// A leader that was asked in vain, but that a quorum follows, and the view of its most advanced follower.

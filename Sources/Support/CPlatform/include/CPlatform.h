@@ -1,6 +1,7 @@
 #pragma once
 
 #include "CPlatformProcess.h"
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>
@@ -56,6 +57,9 @@ uint64_t suanpan_raise_descriptor_limit(void);
 
 /// Names the calling thread. Only the first 15 characters are used.
 void suanpan_name_thread(const char *name);
+
+/// Whether a time service has lately told the kernel that the wall clock is right.
+bool suanpan_is_clock_synchronised(void);
 
 /// The calling thread gets a tenth of the CPU time that others get, if they want it too.
 void suanpan_lower_thread_priority(void);
