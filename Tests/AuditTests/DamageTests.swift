@@ -89,7 +89,19 @@ struct DamageTests {
         #expect(report.notes.contains { $0.contains("belongs to node 1") })
     }
 
-    @Test func restartsTornTailsAndNewLivesAreNoProblem() {
+    @Test(arguments: [41, 200, 4_090])
+    func aFlippedBitInTheLastWriteIsNoted(offset: Int) {
+        let cluster = cluster(rounds: 3, segmentBytes: 1 << 20)
+        cluster.settle()
+        let last = cluster.nodes[0].disk.anatomy().batches.last!
+        cluster.nodes[0].disk.flip(.segment(1), at: last.offset + (offset > 4_000 ? last.length - 6 : offset))
+        let report = cluster.expect(.valid)
+        #expect(report.notes.contains { $0.hasPrefix("node 1") && $0.contains("offset") }, "\(report.text)")
+    }
+
+    /// Release 0.1.0 may have torn a write over the remains of another.
+    @Test(arguments: [false, true])
+    func restartsTornTailsAndNewLivesAreNoProblem(isFirstRelease: Bool) {
         let cluster = cluster()
         for turn in 0..<6 {
             cluster.settle()
@@ -100,10 +112,11 @@ struct DamageTests {
                 HardState(term: cluster.term, vote: nil, commit: .zero), shard: ShardID(1))
             cluster.nodes[node].settle()
             // First the group's header, then its record's.
-            let torn = turn < 3 ? 100 : 200
+            let torn = isFirstRelease ? turn < 3 ? 100..<150 : 200..<250 : 0..<512
             cluster.nodes[node].disk.edit(.segment(lost.segment)) {
-                for at in torn..<torn + 50 { $0[lost.offset + at] = 0xEE }
+                for at in torn { $0[lost.offset + at] = isFirstRelease ? 0xEE : 0 }
             }
+            if isFirstRelease { cluster.nodes[node].disk.markAsFirstRelease() }
             let dead = cluster.audit()
             #expect(dead.verdict == .valid && dead.noteCount == 0, "\(dead.text)")
             #expect(cluster.nodes[node].recover() != nil)

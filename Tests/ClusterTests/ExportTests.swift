@@ -74,10 +74,7 @@ extension RealProcesses {
         let answers = try questions.map { try cluster.mustRun($0).out }
 
         for jump: UInt16 in 1...2 {
-            try cluster.mustRun(["fault", "clock", "1", "--ahead", "120h"])
-            try cluster.restart(.node(1))
-            let date = BusinessDay(paid.id.day.rawValue + 5 * jump).compactText
-            try eventually("the new day") { try cluster.run("window", "calendar", "confirm", "--day", date).code == 0 }
+            try cluster.moveClock(by: "120h", confirming: BusinessDay(paid.id.day.rawValue + 5 * jump).compactText)
         }
         try eventually("the first day's end") { try cluster.run(questions[0]).error.contains("no longer keeps") }
         for (question, answer) in zip(questions, answers) {

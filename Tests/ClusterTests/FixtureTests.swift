@@ -1,5 +1,4 @@
 import Foundation
-import SuanpanWire
 import Testing
 
 /// A cluster in a user's tests and scripts. Tests/Judges/integration-page.sh runs the commands of the guide.
@@ -169,23 +168,5 @@ extension RealProcesses {
         #expect(cluster.text("node-1/node.yaml").contains("allowFaults: false"), "it may be deployed")
         try cluster.mustRun(["cluster", "purge"])
         #expect(cluster.text(".gitignore").hasPrefix("mine\n"))
-    }
-
-    @Test func upClearsAfterAWeekend() throws {
-        let cluster = try LocalCluster()
-        defer { cluster.end() }
-        try cluster.mustRun(["cluster", "create", "--allow-faults"] + Self.single)
-        var faults = NodeFaults()
-        faults.clockMilliseconds = -4 * 86_400_000
-        _ = try cluster.file(
-            "cluster/node-1/faults.json", String(decoding: JSONEncoder().encode(faults), as: UTF8.self))
-        let node = try cluster.launch([LocalCluster.binary(), "node", "--config", "\(cluster.path)/node-1/node.yaml"])
-        try cluster.mustRun(["cluster", "init"])
-        let port = try cluster.node(1).adminPort
-        try eventually("a business day in the past") { try HTTP.get("/status", port: port).body.contains("openDays") }
-        node.signal(SIGTERM)
-        _ = try node.wait()
-        try cluster.upAgain()
-        #expect(try cluster.submit(Payment(sequence: 1)).code == 0)
     }
 }

@@ -86,10 +86,8 @@ extension RealProcesses {
         try cluster.mustRun(["window", "cut-off"])
         try cluster.mustRun(["settle"])
         for jump: UInt16 in 1...2 {
-            try cluster.mustRun(["fault", "clock", "1", "--ahead", "120h"])
-            try cluster.restart(.node(1))
             let date = BusinessDay(Payment(sequence: 1).id.day.rawValue + 5 * jump).compactText
-            try eventually("the new day") { try cluster.run("window", "calendar", "confirm", "--day", date).code == 0 }
+            try cluster.moveClock(by: "120h", confirming: date)
         }
         try eventually("the first day's end") { try payer.get("/v1/payments/\(payer.id("old"))").status == 410 }
 
@@ -186,8 +184,7 @@ extension RealProcesses {
         try cluster.closeYesterday()
         for _ in 1...3 {
             day = day.next
-            try cluster.mustRun(["fault", "clock", "1", "--ahead", "24h"])
-            try cluster.restart(.node(1))
+            try cluster.moveClock(by: "24h", confirming: day.compactText)
             try eventually("the next day") { try payer.get("/v1/caller").json["day"] as? String == day.compactText }
         }
         try eventually("the first day's end") { try payer.get("/v1/payments/\(payer.id("old"))").status == 410 }

@@ -60,8 +60,14 @@ final class LocalCluster {
     func closeYesterday() throws {
         let midnight = Payment(sequence: 1).id.day.start(offsetMinutes: 480)
         guard Date().timeIntervalSince1970 < Double(midnight.milliseconds) / 1_000 + 2 * 3_600 else { return }
-        try mustRun(["fault", "clock", "1", "--ahead", "2h"])
+        try moveClock(by: "2h", confirming: Payment(sequence: 1).id.day.compactText)
+    }
+
+    /// Moves the clock of the only node ahead, and lets the cluster follow it to this day.
+    func moveClock(by span: String, confirming day: String) throws {
+        try mustRun(["fault", "clock", "1", "--ahead", span])
         try restart(.node(1))
+        try mustRun(["window", "calendar", "confirm", "--day", day])
     }
 
     /// A directory without a cluster.

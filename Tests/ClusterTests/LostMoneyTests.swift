@@ -130,13 +130,13 @@ extension LocalCluster {
     }
 
     /// Bank 17 gets CNY 500.00, and may owe nothing.
-    fileprivate func prefundBank() throws {
+    func prefundBank() throws {
         try mustRun(["participants", "set", "17", "--net-debit-cap", "0.00"])
         try mustRun(["participants", "fund", "17", "500.00"])
     }
 
     /// Bank 17 can neither withdraw nor pay its CNY 500.00.
-    fileprivate func expectEmptyBank() throws {
+    func expectEmptyBank() throws {
         let withdrawal = try run("participants", "withdraw", "17", "500.00")
         #expect(withdrawal.failure == .transferRefused, "\(withdrawal)")
         let payment = try submit(Payment(sequence: 1, amount: 50_000))

@@ -188,6 +188,13 @@ package final class MemoryDisk {
         return nil
     }
 
+    /// Makes `identity` as release 0.1.0 writes it: without flags.
+    package func markAsFirstRelease() {
+        guard var header = contents(.identity).flatMap({ FileHeader(identityFile: $0) }) else { return }
+        header.isTailZeroed = false
+        put(.identity, header.encoded() + header.encoded())
+    }
+
     /// Takes a file from another disk, durably.
     package func put(_ name: FileName, from other: MemoryDisk) { put(name, other.bytes(name)) }
 

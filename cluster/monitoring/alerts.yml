@@ -124,13 +124,13 @@ groups:
           summary: "Payments of shard {{ $labels.shard }} do not time out. Their money stays reserved."
           remedy: "Check the free space and the log of its leader."
           runbook: "docs/operating/runbook.md#money-cannot-move"
-      # the clock is days ahead of the log
+      # the clock is far ahead of the log
       - alert: SuanpanClockAheadOfLog
         expr: "group by (cluster, shard) (suanpan_shard_blocked{reason='clockAheadOfLog'})"
         for: 0s
         labels: {severity: critical}
         annotations:
-          summary: "The clock is days ahead of the log of shard {{ $labels.shard }}. Its payments wait."
+          summary: "The clock is far ahead of the log of shard {{ $labels.shard }}. Its payments wait."
           remedy: "If the date is wrong, set the clocks. If it is right: suanpan window calendar confirm --day
             YYYYMMDD<%dir%>"
           runbook: "docs/operating/runbook.md#a-clock-is-wrong"

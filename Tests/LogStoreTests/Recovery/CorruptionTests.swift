@@ -229,11 +229,12 @@ import Testing
         }
     }
 
-    @Test func theLastBatchIsTornUnlessAMarkSaysThatItWasDurable() throws {
+    @Test func zerosInTheLastBatchAreTornUnlessAMarkSaysThatItWasDurable() throws {
         for closing in [false, true] {
             let harness = try tenBatches(closing: closing)
             let record = try #require(harness.disk.anatomy().entry(one, 10))
-            harness.disk.flip(.segment(1), at: record.payloadOffset + 1)
+            harness.disk.overwrite(
+                .segment(1), at: record.payloadOffset / 512 * 512, with: repeatElement(0, count: 512))
             let recovered = harness.recover()
             let found = try shard(one, recovered)
             if closing {
