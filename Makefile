@@ -47,7 +47,7 @@ sim: ## 200 simulated worlds, or ARGUMENTS="--seed 7 --verbose"
 microbench: ## instructions and copied bytes per payment, against their budgets
 	@scripts/measure/microbench.sh
 
-lint: ## checks formatting, mutations, workflow and chart
+lint: ## checks formatting, scripts, mutations, workflow and chart
 	@scripts/check/lint.sh
 
 fix: ## formats the sources

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# Checks formatting and mutations, and also the GitHub workflows and the chart if actionlint and Helm can be had.
+# Checks formatting, mutations and scripts, and also the workflows and the chart if actionlint and Helm can be had.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 scripts/build/prerequisites.sh python3:python3
 scripts/check/mutations.py check
+scripts/check/lint-scripts.sh
 # Helm cannot read the version from another file.
 for key in version appVersion; do
     grep -qxF "$key: $(<VERSION)" cluster/helm/Chart.yaml \

@@ -36,6 +36,7 @@ run_slice() {
             step microbenchmarks scripts/measure/microbench.sh
             step 'three scenarios' Tests/System/chaos.sh leader-killed-under-load city-power-loss-at-peak kills-at-peak
             step 'the build scripts' Tests/System/build-test.sh
+            step 'the lint of scripts' Tests/System/lint-test.sh
             # The steps above have compiled every module.
             step 'no warning of the compiler' scripts/check/check-warnings.py
             ;;
