@@ -41,9 +41,9 @@ struct LayerTests {
         let difference = Set(all).symmetricDifference(targets.map(\.folder))
         #expect(
             difference.subtracting([
-                "Tests/CMutexAnnotations", "Tests/CPlainTestRun", "Tests/Consumer", "Tests/Fixtures", "Tests/Fuzzer",
-                "Tests/Golden", "Tests/Harness", "Tests/Judges", "Tests/MissingLibraries", "Tests/Mutations",
-                "Tests/NextVersion", "Tests/Plans", "Tests/System",
+                "Tests/CMutexAnnotations", "Tests/CPlainTestRun", "Tests/Compatibility", "Tests/Consumer",
+                "Tests/Fixtures", "Tests/Fuzzer", "Tests/Golden", "Tests/Harness", "Tests/Judges",
+                "Tests/MissingLibraries", "Tests/Mutations", "Tests/NextVersion", "Tests/Plans", "Tests/System",
             ]) == [])
     }
 
