@@ -1,5 +1,5 @@
 # `make demo` and `make test` are enough by themselves on a fresh machine. Only `fix` and `golden` write to the sources.
-.PHONY: help demo oversight build check test verify sim microbench lint fix golden docs release clean
+.PHONY: help demo oversight build check test verify sim microbench lint fix golden docs install release clean
 MAKEFLAGS += --no-print-directory
 
 # On another system the scripts may not even start, so make itself gives this advice. $(nothing) keeps a
@@ -58,6 +58,9 @@ golden: ## rewrites the golden screens, commands.md and metrics.md
 
 docs: ## builds the documentation as a site, in .build/site
 	@scripts/docs/docs.sh
+
+install: ## installs the program in PREFIX (/usr/local), below DESTDIR if it is set
+	@PREFIX='$(PREFIX)' DESTDIR='$(DESTDIR)' scripts/release/install.sh
 
 release: ## an archive and a Debian package that need no Swift, in .build/dist
 	@scripts/release/release.sh

@@ -60,15 +60,8 @@ check_libraries() {
     done
 }
 
-# Usage: add_completion SHELL PATH. A shell reads the file itself, so the file names no interpreter.
-add_completion() {
-    "$suanpan" --generate-completion-script "$1" | sed '1{/^#!/d}' | install -D -m 644 /dev/stdin "$share/$2"
-}
-
 add_documents() {
     local toolchain
-    scripts/release/man-pages.sh "$suanpan" "$share/man/man1"
-    gzip --best --no-name "$share"/man/man1/*
     mkdir -p "$manual/licences"
     tar --create --directory docs --exclude __pycache__ --exclude '.[a-z]*' . | tar -xC "$manual"
     cp -r CHANGELOG.md cluster/Dockerfile cluster/helm scripts/release/debian/copyright "$manual"
@@ -130,9 +123,7 @@ pack() (
 echo "release: packing $identity" >&2
 split_program
 check_libraries
-add_completion bash bash-completion/completions/suanpan
-add_completion zsh zsh/site-functions/_suanpan
-add_completion fish fish/vendor_completions.d/suanpan.fish
+scripts/release/help-files.sh "$suanpan" "$share"
 add_documents
 install -D -m 644 -t "$work/$name/lib/systemd/system" cluster/systemd/*.service
 chmod -R u=rwX,go=rX "$work/$name"
