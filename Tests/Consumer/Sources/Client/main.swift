@@ -1,3 +1,4 @@
+import Foundation
 import Ledger
 import SuanpanClient
 
@@ -9,5 +10,7 @@ do {
     fatalError("the library has connected without a certificate")
 } catch {
     guard case .misconfigured = error else { fatalError("missing files must be `misconfigured`, not: \(error)") }
+    precondition(error.localizedDescription.contains("no.pem"), "unreadable: \(error.localizedDescription)")
+    precondition(RefusalCode.diskFull.localizedDescription == "refused: disk full")
     print("The library builds, links and runs in another package.")
 }
