@@ -54,7 +54,12 @@ run_slice() {
         nodes) step 'real nodes and their operation' processes --skip "$essential|$timed|$examples|$payments" ;;
         payments) step 'products on real clusters' processes --filter "$payments" --skip "$timed" ;;
         timed) step 'tests that need the whole machine' processes --filter "$timed" --skip "$failover" --jobs 1 ;;
-        examples) step 'examples of the help, and the demo' processes --filter "$examples" --skip "$essential" ;;
+        examples)
+            step 'examples of the help, and the demo' processes --filter "$examples" --skip "$essential"
+            step 'names and examples of 0.1.0' Tests/System/compatibility-test.sh
+            step 'what 0.1.0 has stored' Tests/System/stored-test.sh
+            step 'make install, and its demo' Tests/System/install-test.sh
+            ;;
         chaos)
             step 'scenarios and random faults' Tests/System/chaos.sh asymmetric-partition gateways-killed city-moves \
                 two-disks-lost all-cities-lost random
