@@ -23,7 +23,7 @@ unshare --map-root-user --mount --net bash -euo pipefail -s "$work" "$PWD" "$run
     cd "$1"
     ip link set lo up
     for folder in "${@:2}"; do mount -t tmpfs tmpfs "$folder"; done
-    if ./copy --version 2>/dev/null; then echo "install test: a plain copy runs, so too little is hidden" >&2; exit 1; fi
+    if ./copy --version 2>/dev/null; then echo "install test: the runtime is not hidden" >&2; exit 1; fi
     env -i HOME="$1" PATH="$1/prefix/bin:/usr/bin:/bin" suanpan demo --rate 1000 --for 3s </dev/null | tee demo.txt
 END
 grep -qE '^audit +valid' "$work/demo.txt" || fail "the demo has no valid audit"
