@@ -47,10 +47,9 @@ if ((${#python[@]})); then
     ruff format --check || status=1
 fi
 # Each script is a program of its own, and mypy refuses two of one name in a run. It reads the exempt files that a
-# script imports, but does not judge them.
+# script imports, but does not judge them. A lasting cache would report errors under the name of an earlier script.
 for file in "${typed[@]}"; do
-    "$tools/mypy" --strict --follow-imports silent --no-error-summary --cache-dir "$root/.build/mypy" "$file" \
-        || status=1
+    "$tools/mypy" --strict --follow-imports silent --no-error-summary --cache-dir "$work/mypy" "$file" || status=1
 done
 if ((${#shell[@]})); then shellcheck --external-sources --source-path SCRIPTDIR "${shell[@]}" || status=1; fi
 echo "scripts checked: ${#python[@]} by ruff, ${#typed[@]} by mypy, ${#shell[@]} by shellcheck"
