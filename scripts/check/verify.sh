@@ -36,6 +36,7 @@ run_slice() {
             step microbenchmarks scripts/measure/microbench.sh
             step 'three scenarios' Tests/System/chaos.sh leader-killed-under-load city-power-loss-at-peak kills-at-peak
             step 'the build scripts' Tests/System/build-test.sh
+            step 'the lint of scripts' Tests/System/lint-test.sh
             # The steps above have compiled every module.
             step 'no warning of the compiler' scripts/check/check-warnings.py
             ;;
@@ -53,7 +54,12 @@ run_slice() {
         nodes) step 'real nodes and their operation' processes --skip "$essential|$timed|$examples|$payments" ;;
         payments) step 'products on real clusters' processes --filter "$payments" --skip "$timed" ;;
         timed) step 'tests that need the whole machine' processes --filter "$timed" --skip "$failover" --jobs 1 ;;
-        examples) step 'examples of the help, and the demo' processes --filter "$examples" --skip "$essential" ;;
+        examples)
+            step 'examples of the help, and the demo' processes --filter "$examples" --skip "$essential"
+            step 'names and examples of 0.1.0' Tests/System/compatibility-test.sh
+            step 'what 0.1.0 has stored' Tests/System/stored-test.sh
+            step 'make install, and its demo' Tests/System/install-test.sh
+            ;;
         chaos)
             step 'scenarios and random faults' Tests/System/chaos.sh asymmetric-partition gateways-killed city-moves \
                 two-disks-lost all-cities-lost random
