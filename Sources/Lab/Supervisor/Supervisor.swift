@@ -83,6 +83,8 @@ package actor Supervisor {
     ) async throws -> Value {
         let lock = try await WorkspaceLock(workspace, makesFolder: new != nil)
         defer { lock.release() }
+        // A full disk must not keep the cluster from starting, and the file can be read in its old version too.
+        if new == nil { try? workspace.migrateState() }
         // The supervisor before this one may still be closing its socket.
         guard let listener = try await poll(for: .seconds(2), { SupervisorSocket.listen(in: workspace) }) else {
             throw Failure(.alreadyRunning, "another process has the socket of \(workspace.root): 'ss -xlp' shows it")

@@ -59,19 +59,35 @@ package struct Workspace: Hashable, Sendable {
 
     package var hasCluster: Bool { FileStore.exists(stateFile) }
 
-    package func state() throws(Failure) -> ClusterState {
+    /// Reading never migrates the file: the folder may be read-only, or another user's, and `cluster list` reads the
+    /// workspaces of earlier programs too.
+    package func state() throws(Failure) -> ClusterState { try storedState().state }
+
+    /// The state in the current version, and whether the file still has version 3.
+    private func storedState() throws(Failure) -> (state: ClusterState, isVersion3: Bool) {
         guard let bytes = try FileStore.bytesIfPresent(stateFile) else { throw .noCluster(workspace: root) }
         struct Head: Decodable { let version: Int }
-        if let head = try? JSON.decode(Head.self, from: bytes), head.version != ClusterState.currentVersion {
+        let version = (try? JSON.decode(Head.self, from: bytes))?.version ?? ClusterState.currentVersion
+        if version == ClusterState.currentVersion {
+            if let state = try? JSON.decode(ClusterState.self, from: bytes) { return (state, false) }
+        } else if version == ClusterStateVersion3.number {
+            if let old = try? JSON.decode(ClusterStateVersion3.self, from: bytes) { return (old.migrated, true) }
+        } else {
             throw .configuration(
-                "\(stateFile) has version \(head.version), and this program reads version "
+                "\(stateFile) has version \(version), and this program reads version "
                     + "\(ClusterState.currentVersion): use the program that made it, or name another --dir")
         }
-        guard let state = try? JSON.decode(ClusterState.self, from: bytes) else {
-            throw .configuration(
-                "\(stateFile) is damaged: restore it, or remove the workspace once none of its nodes run")
-        }
-        return state
+        throw .configuration(
+            "\(stateFile) is damaged: restore it, or remove the workspace once none of its nodes run")
+    }
+
+    /// Writes a `cluster.json` of version 3 in the current version, and leaves any other file alone. The caller holds
+    /// the lock of the folder, so no supervisor of an earlier program needs the file any more.
+    package func migrateState() throws(Failure) {
+        guard try storedState().isVersion3 else { return }
+        let lock = try lock(lockFile)
+        defer { close(lock) }
+        try FileStore.replace(stateFile, with: JSON.text(try state()), mode: 0o600)
     }
 
     /// The topology that was parsed last, with its text. Parsing takes milliseconds, and a start needs it many times.
@@ -102,10 +118,14 @@ package struct Workspace: Hashable, Sendable {
         guard hasCluster else { throw .noCluster(workspace: root) }
         let lock = try lock(lockFile)
         defer { close(lock) }
-        var state = try state()
-        let before = state
+        let stored = try storedState()
+        var state = stored.state
         try change(&state)
-        if state != before { try FileStore.replace(stateFile, with: JSON.text(state), mode: 0o600) }
+        guard state != stored.state else { return }
+        // A supervisor locks the folder. One that has not migrated the file may be unable to read the current version.
+        let keepsVersion3 = stored.isVersion3 && FileStore.isLocked(root)
+        let text = keepsVersion3 ? JSON.text(ClusterStateVersion3(state)) : JSON.text(state)
+        try FileStore.replace(stateFile, with: text, mode: 0o600)
     }
 
     /// Waits until no other process holds this lock. It is held until the caller closes the descriptor.
