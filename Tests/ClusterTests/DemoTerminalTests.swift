@@ -30,6 +30,11 @@ struct DemoTerminalTests {
             #expect(end.contains(text), "\(end)")
         }
         try window.cluster.upAgain()
+
+        // The next demo takes the place of the kept one, and must not audit that one's journal.
+        try window.cluster.down()
+        let next = try window.cluster.start("demo", "--rate", "1000", "--for", "3s").wait(seconds: 180)
+        #expect(next.code == 0, "\(next)")
     }
 
     @Test(arguments: ["NO_COLOR=1", "TERM=dumb"])

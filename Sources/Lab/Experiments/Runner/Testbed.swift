@@ -27,11 +27,14 @@ package struct Testbed: Sendable {
 
     package var workspace: Workspace { supervisor.workspace }
     /// A place for the journal of a load. It is removed with the cluster.
-    package var journal: String { "\(workspace.root)/journal.jsonl" }
+    package var journal: String { "\(workspace.root)/\(Self.runFiles.journal)" }
     /// The same for the journal of its subscribers.
-    package var notifications: String { "\(workspace.root)/notifications.jsonl" }
+    package var notifications: String { "\(workspace.root)/\(Self.runFiles.notifications)" }
     /// The folder of a run's backup.
-    var backup: String { "\(workspace.root)/chaos-backup" }
+    var backup: String { "\(workspace.root)/\(Self.runFiles.backup)" }
+    private static let runFiles = (
+        journal: "journal.jsonl", notifications: "notifications.jsonl", backup: "chaos-backup"
+    )
     package var isOwn: Bool { owner != nil }
 
     // MARK: - Beginning
@@ -74,6 +77,8 @@ package struct Testbed: Sendable {
             defer { sink.finish() }
             let children = program.map { Supervisor.Program(path: $0) } ?? .own
             try await Supervisor.run(workspace, creating: new, cpus: cpus, program: children, progress: log) { client in
+                // The files of an earlier testbed outlast 'cluster purge', and would be judged against this cluster.
+                if FileStore.exists(mark(workspace)) { removeRunFiles(in: workspace) }
                 try FileStore.replace(mark(workspace), with: try workspace.state().cluster)
                 sink.yield(client)
                 try await Task.sleep(for: .seconds(Int32.max))
@@ -177,8 +182,14 @@ package struct Testbed: Sendable {
         await close()
         // The files of a cluster that another command has stopped may belong to the next run by now.
         guard case .failure(is CancellationError) = await owner?.result else { return }
-        for path in [journal, notifications, backup] { try? FileStore.removeAll(path) }
+        Self.removeRunFiles(in: workspace)
         await Self.purge(workspace)
+    }
+
+    private static func removeRunFiles(in workspace: Workspace) {
+        for name in [runFiles.journal, runFiles.notifications, runFiles.backup] {
+            try? FileStore.removeAll("\(workspace.root)/\(name)")
+        }
     }
 
     private static func purge(_ workspace: Workspace) async {
