@@ -106,7 +106,7 @@ END
         apt-get install /dist/*.deb systemd man-db >/dev/null
         test -z "$(find /etc/systemd -name 'suanpan*')"
         # This also looks for the programs and the man pages that the units name.
-        systemd-analyze verify --recursive-errors=no suanpan-{node@1,gateway,backup,export}.service
+        systemd-analyze verify --recursive-errors=no suanpan-{node@1,gateway,backup,export,clock}.service
         source /usr/share/bash-completion/completions/suanpan
         complete -p suanpan
 END

@@ -221,6 +221,8 @@ static const suanpan_file files[] = {
 #embed "../../../cluster/scenarios/two-disks-lost.yaml"
     NEXT("systemd/suanpan-backup.service")
 #embed "../../../cluster/systemd/suanpan-backup.service"
+    NEXT("systemd/suanpan-clock.service")
+#embed "../../../cluster/systemd/suanpan-clock.service"
     NEXT("systemd/suanpan-export.service")
 #embed "../../../cluster/systemd/suanpan-export.service"
     NEXT("systemd/suanpan-gateway.service")
