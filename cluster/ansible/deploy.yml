@@ -233,7 +233,17 @@
         verb: start
       when: chosen | length > 0
 
-    - name: List them for Prometheus
+    # After a long outage, shards wait until their logs are compared with the workspace and the backup.
+    - name: Let the shards go on that wait for the date
+      run_once: true
+      delegate_to: localhost
+      ansible.builtin.command:
+        argv: ["{{ suanpan_program }}", window, calendar, confirm, --json, --dir, "{{ suanpan_workspace }}"]
+      vars: {ansible_become: false}
+      register: calendar
+      changed_when: calendar.rc == 0 and (calendar.stdout | from_json).confirmed
+
+    - name: List the clients for Prometheus
       run_once: true
       delegate_to: localhost
       ansible.builtin.copy:

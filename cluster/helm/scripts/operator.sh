@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Copies the workspace's certificates into the Secrets, and replaces the pods of nodes that are outdated.
+# Copies the workspace's certificates into the Secrets, replaces the pods of nodes that are outdated, and lets the
+# shards go on after a long outage.
 # shellcheck source=cluster/helm/scripts/common.sh
 source "${0%/*}/common.sh"
 
@@ -58,11 +59,29 @@ replace_outdated() {
     done <<<"$pods"
 }
 
+# The command also notes the shards' positions, by which it later recognises old disk images. A lasting refusal is
+# logged once.
+confirm_date() {
+    local reply news=
+    if reply=$(suanpan window calendar confirm --json 2>/tmp/confirmation); then
+        [ "$(jq .confirmed <<<"$reply")" = false ] || news="the logs and the date are confirmed: the shards go on"
+    else
+        news=$(</tmp/confirmation)
+    fi
+    differs confirmation "$news" || return 0
+    remember confirmation "$news"
+    [ -z "$news" ] || echo "$news"
+}
+
 # Each step has a process of its own, so that an error ends only this step.
-while :; do
+for ((round = 0; ; round++)); do
     if has_own_secrets; then take_own_secret & else share_certificates & fi
     wait $! || true
     replace_outdated &
     wait $! || true
+    if ((round % 5 == 0)); then
+        confirm_date &
+        wait $! || true
+    fi
     pause 3
 done
