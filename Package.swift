@@ -46,7 +46,7 @@ let sources: [Target] = [
     coldLibrary("Support/Configuration", imports: "ClearingModel", "Text", "Yams"),
     coldLibrary("Support/Faults", imports: "ClearingModel", "Configuration", "Text", "Yams"),
     library("Support/CommandSupport", imports: "CPlatform", "Text"),
-    coldLibrary("Support/Files", imports: "CPlatform", "CommandSupport", "SystemPackage"),
+    coldLibrary("Support/Files", imports: "CPlatform", "CommandSupport", "Text", "SystemPackage"),
 
     // Connections, and what every server process has: a log and an admin port.
     library("Network/TLS", imports: "COpenSSL", "ClearingModel", "Wire", "NIOCore", "NIOPosix"),
@@ -197,8 +197,8 @@ let tests: [Target] = [
     ),
     test(
         "GatewayTests", imports: "Audit", "ClearingModel", "Digests", "EngineTestKit", "Faults", "Gateway",
-        "GatewayModel",
-        "GatewayStore", "HTTP", "SQL", "SuanpanClient", "TLS", "TestKit", "ToolTestKit", "Wire", "Logging", "NIOCore",
+        "GatewayModel", "GatewayStore", "Growth", "HTTP", "LogTestKit", "SQL", "SuanpanClient", "TLS", "TestKit",
+        "ToolTestKit", "Wire", "Logging", "NIOCore",
         "NIOHTTP1", "NIOPosix"),
     test("GrowthTests", imports: "ClearingModel", "Growth", "Wire"),
     test("HTTPTests", imports: "ClearingModel", "HTTP", "TLS", "NIOCore", "NIOHTTP1", "NIOPosix"),

@@ -11,6 +11,19 @@ import Testing
 struct DiskThreadsTests {
     private let temporary = TemporaryDirectory()
 
+    @Test func anExhaustedQuotaIsAFullDiskUntilThereIsRoomAgain() throws {
+        let disk = try Disk(temporary.path)
+        let error = disk.directory.error(EDQUOT, "cannot reserve")
+        #expect(error.code == DiskError.noSpaceCode && error.message.contains("quota"))
+        // No trial can make its file.
+        let trial = "\(temporary.path)/quota-trial"
+        #expect(mkdir(trial, 0o700) == 0)
+        #expect(disk.perform(.freeSpace, lane: .read).number == 0)
+        #expect(rmdir(trial) == 0)
+        #expect(disk.perform(.freeSpace, lane: .read).number ?? 0 > 0)
+        #expect(try FileManager.default.contentsOfDirectory(atPath: temporary.path) == ["lock"])
+    }
+
     /// A request may cost thousands of reads of whole entries: what they hold must not wait for the last.
     @Test func whatWasReadIsHandedOverInParts() throws {
         let disk = try Disk(temporary.path)

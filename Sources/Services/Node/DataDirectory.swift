@@ -2,19 +2,23 @@ import CSuanpanPlatform
 import Glibc
 import SuanpanClearingModel
 import SuanpanFileFormats
+import SuanpanFiles
+import SuanpanLogStore
 import SuanpanService
+import Synchronization
 
 package enum DataDirectoryError: Error, Hashable, Sendable, CustomStringConvertible {
     /// Another process has locked the directory. `pid` is its process id, if the lock file contains one.
     case inUse(path: String, pid: Int?)
     case failed(what: String, path: String, code: Int32)
     case otherVersion(VersionError)
+    case denied(String)
 
     /// Whether somebody has to correct something. Another process that uses the directory may end by itself.
     package var isLasting: Bool {
         switch self {
         case .inUse: false
-        case .otherVersion: true
+        case .otherVersion, .denied: true
         case .failed(_, _, let code): SuanpanNode.isLasting(code)
         }
     }
@@ -25,6 +29,7 @@ package enum DataDirectoryError: Error, Hashable, Sendable, CustomStringConverti
             "data directory \(path) is in use by process \(pid.map(String.init) ?? "(unknown)"): "
                 + "two nodes must never share one; stop that process or use another directory"
         case .otherVersion(let error): "\(error)"
+        case .denied(let reason): reason
         case .failed(let what, let path, let code): "\(what) \(path): \(errorText(code)) (errno \(code))"
         }
     }
@@ -40,11 +45,18 @@ package final class DataDirectory: Sendable {
     package let path: String
     let descriptor: Int32
     private let lock: Int32
+    /// Whether a quota has refused an operation, and has had no room since.
+    private let isOverQuota = Atomic(false)
 
     package init(path: String) throws(DataDirectoryError) {
         self.path = path
         try Self.checkVersion(of: path + "/\(FileName.identity)")
         try Self.make(path)
+        // The log would take a checkpoint or a sorted run that it may not open for a damaged one.
+        let files = (FileStore.names(path) ?? []).filter { FileName($0) != nil || $0 == "lock" }
+        for file in [path] + files.map({ "\(path)/\($0)" }) {
+            if let denied = DeniedFile(file, in: path) { throw .denied("\(denied)") }
+        }
         let descriptor = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
         guard descriptor >= 0 else { throw .failed(what: "cannot open data directory", path: path, code: errno) }
         let lock = openat(descriptor, "lock", O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
@@ -72,6 +84,30 @@ package final class DataDirectory: Sendable {
     deinit {
         Glibc.close(lock)
         Glibc.close(descriptor)
+    }
+
+    /// Without a name, the error is about the directory itself. The log knows an exhausted quota as a full disk.
+    package func error(_ code: Int32, _ what: String, _ name: FileName? = nil) -> DiskError {
+        if code == EDQUOT { isOverQuota.store(true, ordering: .relaxed) }
+        let message = "\(what) \(path)\(name.map { "/\($0)" } ?? ""): \(errorText(code))"
+        return DiskError(code: code == EDQUOT ? DiskError.noSpaceCode : code, message: message)
+    }
+
+    /// The free space of a file system does not show a user's quota. So after a quota's refusal there is none, until
+    /// a trial finds room for a segment.
+    func freeBytes() throws(DiskError) -> UInt64 {
+        if isOverQuota.load(ordering: .relaxed) {
+            let trial = openat(descriptor, "quota-trial", O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
+            guard trial >= 0 else { return 0 }
+            defer { Glibc.close(trial) }
+            unlinkat(descriptor, "quota-trial", 0)
+            guard suanpan_reserve_space(trial, UInt64(Limits.segmentBytes)) == 0 else { return 0 }
+            isOverQuota.store(false, ordering: .relaxed)
+        }
+        var bytes: UInt64 = 0
+        let code = suanpan_free_bytes(descriptor, &bytes)
+        guard code == 0 else { throw error(code, "free space of") }
+        return bytes
     }
 
     /// An old program must not even write the lock file. All other errors are found later, under the lock.

@@ -89,8 +89,7 @@ struct DiskPerformer: ~Copyable {
             }
         case .syncDirectory: try check(fsync(directory.descriptor) == 0 ? 0 : errno, "fsync of directory")
         case .freeSpace:
-            var bytes: UInt64 = 0
-            try check(suanpan_free_bytes(directory.descriptor, &bytes), "free space of")
+            let bytes = try directory.freeBytes()
             return .number(gate?.freeSpace(of: bytes) ?? bytes)
         case .close(let name): files.close(name)
         }

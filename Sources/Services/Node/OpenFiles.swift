@@ -2,7 +2,6 @@ import CSuanpanPlatform
 import Glibc
 import SuanpanFileFormats
 import SuanpanLogStore
-import SuanpanService
 
 /// The open files of one disk thread. If there are too many, the file that was not used for the longest time is closed.
 struct OpenFiles: ~Copyable {
@@ -68,12 +67,5 @@ struct OpenFiles: ~Copyable {
     private static func close(_ entry: Entry) {
         Glibc.close(entry.file)
         if let direct = entry.direct, direct >= 0 { Glibc.close(direct) }
-    }
-}
-
-extension DataDirectory {
-    /// Without a name, the error is about the directory itself.
-    func error(_ code: Int32, _ what: String, _ name: FileName? = nil) -> DiskError {
-        DiskError(code: code, message: "\(what) \(path)\(name.map { "/\($0)" } ?? ""): \(errorText(code))")
     }
 }

@@ -114,10 +114,15 @@ package enum FileStore {
     }
 
     /// Makes a directory and its missing parent directories. An existing directory is not an error.
-    package static func makeDirectory(_ path: String, mode: mode_t = 0o755) throws(Failure) {
+    ///
+    /// - Parameter root: a parent directory that is never made, so that a process does not bring it back once it is
+    ///   removed.
+    package static func makeDirectory(_ path: String, mode: mode_t = 0o755, in root: String = "") throws(Failure) {
         var isMade = mkdir(path, mode) == 0
-        if !isMade, errno == ENOENT, let slash = path.lastIndex(of: "/"), slash > path.startIndex {
-            try makeDirectory(String(path[..<slash]), mode: mode)
+        if !isMade, errno == ENOENT, let slash = path.lastIndex(of: "/"), path[..<slash] != root,
+            slash > path.startIndex
+        {
+            try makeDirectory(String(path[..<slash]), mode: mode, in: root)
             isMade = mkdir(path, mode) == 0
         }
         guard isMade || errno == EEXIST else { throw .file(path: path, action: "make the directory", code: errno) }
@@ -160,5 +165,9 @@ package enum FileStore {
         return flock(lock, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK
     }
 
-    package static func exists(_ path: String) -> Bool { access(path, F_OK) == 0 }
+    /// False only if there is certainly no such file. If the system cannot tell, the next use of the file says why.
+    package static func exists(_ path: String) -> Bool {
+        var status = stat()
+        return stat(path, &status) == 0 || ![ENOENT, ENOTDIR, ENAMETOOLONG, ELOOP].contains(errno)
+    }
 }

@@ -61,7 +61,7 @@ final class Checks {
     ) async throws -> Value? {
         do {
             if !isOverdue, let value = try await watch(activity, work) { return value }
-        } catch let failure as Failure where failure.systemError == ENOSPC {
+        } catch let failure as Failure where failure.systemError == ENOSPC || failure.systemError == EDQUOT {
             lackedDisk = true
         } catch  where Task.isShuttingDownGracefully {
             // The same signal may have ended the nodes.
