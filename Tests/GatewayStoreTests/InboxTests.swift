@@ -290,6 +290,16 @@ final class InboxTests: Sendable {
         #expect(try await inbox.coverage(of: [two]).newest == [.zero, .zero])
     }
 
+    @Test func aRemovedWorkspaceIsNotMadeAgain() async throws {
+        let workspace = "\(folder.path)/workspace"
+        try FileManager.default.createDirectory(atPath: workspace, withIntermediateDirectories: false)
+        let inbox = try open("workspace/gateway/inbox")
+        _ = try await inbox.coverage(of: [two])
+        try FileManager.default.removeItem(atPath: workspace)
+        await #expect(throws: StoreError.self) { try await inbox.coverage(of: [two]) }
+        #expect(!FileManager.default.fileExists(atPath: workspace))
+    }
+
     @Test(arguments: [true, false])
     func aDamagedOrForeignFileIsPutAside(isDamaged: Bool) async throws {
         if isDamaged {

@@ -47,6 +47,15 @@ struct ArchiveTests {
         }
     }
 
+    @Test(arguments: ["manifest.json", "reports.parquet"]) func anUnreadableFileIsNoGap(name: String) async throws {
+        try await withArchive([PaymentNotification(Self.payment(1))]) { archive in
+            let path = "\(archive.folder)/windows/window=1/\(name)"
+            try FileManager.default.removeItem(atPath: path)
+            try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: false)
+            #expect(#expect(throws: Failure.self) { try Archive(folder: archive.folder) }?.code == .file)
+        }
+    }
+
     @Test func aQueryCannotChangeTheArchive() async throws {
         try await withArchive([PaymentNotification(Self.payment(1)), PaymentNotification(Self.payment(2))]) { archive in
             let copy = "COPY (SELECT 1) TO '\(archive.folder)/cursor'"
@@ -190,7 +199,7 @@ struct ArchiveTests {
                 try stored.write(to: file)
             }
             let writer = try await open()
-            #expect(!writer.hasChanged(1, report: reports[0]) && writer.hasChanged(1, report: reports[1]))
+            #expect(try reports.prefix(2).map { try writer.hasChanged(1, report: $0) } == [false, true])
             #expect(try await writer.enter(next, lostAfter: lostAfter, changed: crashes ? 2 : 3) == (crashes ? 0 : 3))
             #expect(try Archive(folder: folder).completeWindows == [WindowID(1)])
 

@@ -7,6 +7,7 @@ import SuanpanClientCore
 import SuanpanCodes
 import SuanpanCommandSupport
 import SuanpanConfiguration
+import SuanpanFiles
 import SuanpanISO20022
 import SuanpanNode
 import SuanpanProducts
@@ -73,7 +74,12 @@ package enum Program {
     ///
     /// - Parameter isRepeated: see `PaymentRetry`.
     package static func report(_ error: any Error, isRepeated: Bool = false) -> Int32 {
-        if let code = error as? ExitCode { return code.rawValue }
+        // Another user's files show as many different failures, and have one remedy.
+        var foreign: DeniedFile? { Workspace(path: Terminal.workspace).foreignFile }
+        if let code = error as? ExitCode {
+            if !code.isSuccess, let foreign { Terminal.note("\(foreign)") }
+            return code.rawValue
+        }
         // The node has written it to its log, which is standard error.
         if let error = error as? NodeFailure {
             return error.isConfiguration ? ExitStatus.configuration : ExitStatus.failed
@@ -83,7 +89,10 @@ package enum Program {
             Terminal.out(Suanpan.fullMessage(for: error))
             return ExitStatus.ok
         }
-        let failure = isRepeated ? failure(for: error).inRetry : failure(for: error)
+        var failure = isRepeated ? failure(for: error).inRetry : failure(for: error)
+        if failure.code != .usage, let foreign, !failure.message.contains(foreign.advice) {
+            failure = Failure(failure.code, "\(failure)\n\(foreign)")
+        }
         EvaluationOutput.write(failure, forCommand: Array(CommandLine.arguments.dropFirst()))
         Terminal.report(failure, asJSON: CommandLine.arguments.prefix { $0 != "--" }.contains("--json"))
         return failure.exitCode

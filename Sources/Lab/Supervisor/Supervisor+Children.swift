@@ -41,7 +41,7 @@ extension Supervisor {
     private nonisolated func watch(_ child: Child, start: AsyncThrowingStream<Never, any Error>.Continuation) async {
         do {
             // The console's log has its access token.
-            try FileStore.makeDirectory(workspace.logDirectory, mode: 0o700)
+            try FileStore.makeDirectory(workspace.logDirectory, mode: 0o700, in: workspace.root)
             let executable = try programPath(of: child)
             var arguments = child.arguments(in: workspace)
             if child.gateway != nil, let host = await now.gatewayHost { arguments += ["--host", host.address] }

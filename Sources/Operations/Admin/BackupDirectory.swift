@@ -37,7 +37,12 @@ package final class BackupDirectory: BackupFiles {
 
     package func names() throws(BackupError) -> [String] {
         guard let first = FileStore.names(path), let second = FileStore.names(path) else {
-            throw .disk("cannot list the directory \(path): check the path")
+            let denied = DeniedFile(path, in: path, access: R_OK)
+            throw .disk("cannot list the directory \(path): \(denied?.why ?? "check the path")")
+        }
+        // The scrub would replace a file that it cannot read.
+        for name in second where name.contains("-") && !name.hasSuffix(".new") {
+            if let denied = DeniedFile("\(path)/\(name)", in: path, access: R_OK) { throw .disk("\(denied)") }
         }
         // A listing may miss a new file, and have a later one. The second has all that the first one's files need.
         let known = Set(first)

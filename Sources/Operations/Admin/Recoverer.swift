@@ -42,6 +42,7 @@ package struct Recoverer: Sendable {
         // On this machine, a node is lost if it is stopped and its data is gone.
         let running = try admin.processes?.runningNodes()
         let withData = try admin.stoppedWithData()
+        try workspace.requireReadableDisks(of: withData)
         let gone = state.nodes.map(\.id).filter { running?.contains($0) == false && !withData.contains($0) }
         let saved = verified.map { backup in
             // New machines may have other addresses.

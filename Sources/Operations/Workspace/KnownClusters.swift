@@ -33,10 +33,11 @@ package enum KnownClusters {
         for name in FileStore.names(folder) ?? [] where ClusterID(name) != nil {
             guard let path = FileStore.read("\(folder)/\(name)") else { continue }
             // The same directory may be known by several paths.
-            guard Workspace(path: path).hasCluster, let buffer = realpath(path, nil) else {
+            guard Workspace(path: path).hasCluster else {
                 unlink("\(folder)/\(name)")
                 continue
             }
+            guard let buffer = realpath(path, nil) else { continue }
             defer { free(buffer) }
             roots.insert(String(cString: buffer))
         }

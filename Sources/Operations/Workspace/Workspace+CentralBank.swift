@@ -27,7 +27,8 @@ extension Workspace {
     /// The books stay in the workspace that has created the cluster. One of `cluster connect` has them only if they
     /// were moved there.
     package func hasCentralBankFiles() throws(Failure) -> Bool {
-        try state().seeds == nil || FileStore.read(centralBankRevisionFile)?.isEmpty == false
+        guard try state().seeds != nil else { return true }
+        return try FileStore.bytesIfPresent(centralBankRevisionFile)?.isEmpty == false
     }
 
     /// New books if no money has moved yet. Throws an error if the file is lost, older, or of another cluster.
@@ -41,7 +42,8 @@ extension Workspace {
                     + "created, or move central-bank.json and central-bank.revision from there to \(root)")
         }
         // The books are written first, so they are read last.
-        guard let expected = FileStore.read(centralBankRevisionFile).flatMap({ Int($0.dropLast()) }) else {
+        let revision = try FileStore.bytesIfPresent(centralBankRevisionFile) ?? []
+        guard let expected = Int(String(decoding: revision.dropLast(), as: UTF8.self)) else {
             throw .configuration("\(centralBankRevisionFile) is lost or damaged: restore it with the newest books")
         }
         guard FileStore.exists(centralBankFile) else {

@@ -1,3 +1,4 @@
+import Glibc
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanCommandSupport
@@ -15,6 +16,11 @@ extension Workspace {
             return NodeStatus.NotVoting("its disk is empty", do: advice)
         }
         guard isStopped else { return nil }
+        if let denied = deniedFile(of: node.id) { return NodeStatus.NotVoting(denied.why, do: denied.advice) }
+        do { _ = try FileStore.bytesIfPresent(identityFile(node.id)) } catch {
+            return NodeStatus.NotVoting(
+                "its disk is unreadable (\(error))", do: "check the disk and the system's limits")
+        }
         // The disk may have payments that no other one has.
         let advice = "move \(dataDirectory(node.id)) to a safe place; suanpan cluster restart \(node.id)"
         guard incarnation(of: node.id) != nil else {
@@ -22,6 +28,24 @@ extension Workspace {
         }
         guard isGivenUp(node) else { return nil }
         return NodeStatus.NotVoting("its data was given up when its shards were recovered", do: advice)
+    }
+
+    /// The first of a node's files that this user may not use.
+    private func deniedFile(of node: NodeID, access: Int32 = R_OK | W_OK) -> DeniedFile? {
+        let data = dataDirectory(node)
+        let files = (FileStore.names(data) ?? []).filter { FileName($0) != nil }.map { "\(data)/\($0)" }
+        return ([nodeDirectory(node), data] + files).lazy.compactMap { DeniedFile($0, in: root, access: access) }.first
+    }
+
+    /// Throws an error if this user may not read a file of these nodes.
+    package func requireReadableDisks(of nodes: [NodeID]) throws(Failure) {
+        for node in nodes { if let denied = deniedFile(of: node, access: R_OK) { throw Failure(.file, "\(denied)") } }
+    }
+
+    /// The first file that another user has left here, as far down as the nodes' data. The advice covers the whole
+    /// folder, so a folder without a cluster has none.
+    package var foreignFile: DeniedFile? {
+        FileStore.stamp(stateFile).isEmpty ? nil : DeniedFile.foreign(in: root, depth: 3, mending: root)
     }
 
     /// The error for a node that must not start with what is on its disk. `nil` = it may.
@@ -38,9 +62,10 @@ extension Workspace {
 
     /// The incarnation of the node's disk; `nil` = the disk has no readable identity.
     private func incarnation(of node: NodeID) -> Incarnation? {
-        (try? FileStore.bytes("\(dataDirectory(node))/\(FileName.identity)")).flatMap { NodeIdentity($0) }?.replica
-            .incarnation
+        (try? FileStore.bytes(identityFile(node))).flatMap { NodeIdentity($0) }?.replica.incarnation
     }
+
+    func identityFile(_ node: NodeID) -> String { "\(dataDirectory(node))/\(FileName.identity)" }
 
     /// Empties the data directory of a stopped node.
     package func wipe(_ node: NodeID) throws(Failure) {

@@ -31,12 +31,14 @@ package struct Workspace: Hashable, Sendable {
             .map { NodeID($0) }.sorted()
     }
     package func dataDirectory(_ node: NodeID) -> String { "\(nodeDirectory(node))/data" }
-    /// Whether the node has begun its log, the segments of docs/reference/log.md.
+    /// Whether the node has begun its log, the segments of docs/reference/log.md. A folder that cannot be listed may
+    /// have one.
     func hasLog(_ node: NodeID) -> Bool {
-        (FileStore.names(dataDirectory(node)) ?? []).contains { $0.hasPrefix("segment-") }
+        let folder = dataDirectory(node)
+        return FileStore.names(folder)?.contains { $0.hasPrefix("segment-") } ?? FileStore.exists("\(folder)/")
     }
     /// Whether the node has an identity or a log. A node on an empty disk has only its lock, and perhaps a map.
-    package func hasData(_ node: NodeID) -> Bool { FileStore.exists("\(dataDirectory(node))/identity") || hasLog(node) }
+    package func hasData(_ node: NodeID) -> Bool { FileStore.exists(identityFile(node)) || hasLog(node) }
     package func logFile(_ node: NodeID) -> String { "\(nodeDirectory(node))/node.log" }
     package var logDirectory: String { "\(root)/logs" }
     /// The log of a process that is no node.

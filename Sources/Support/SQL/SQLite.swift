@@ -18,7 +18,8 @@ package final class SQLite: Database {
     package init(path: String, setUp: [String]) throws {
         self.path = path
         let folder = URL(filePath: path).deletingLastPathComponent()
-        try Self.makeFolder(folder.path)
+        // Not the folder's parents: a process opens its files again after somebody has removed its workspace.
+        mkdir(folder.path, 0o700)
         // Closing a descriptor of our own would release the locks that SQLite holds on the file.
         guard mknod(path, S_IFREG | 0o600, 0) == 0 || errno == EEXIST else { throw Self.systemError(path) }
         try check(sqlite3_open_v2(path, &handle, SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX, nil))
@@ -103,9 +104,12 @@ package final class SQLite: Database {
     @discardableResult
     private func check(_ result: Int32) throws -> Int32 {
         if result == SQLITE_OK || result == SQLITE_ROW || result == SQLITE_DONE { return result }
-        hasFailed = result != SQLITE_BUSY && result != SQLITE_FULL
+        // SQLite takes only ENOSPC for a full disk, and its messages do not name the system's error.
+        let code = result == SQLITE_IOERR || result == SQLITE_CANTOPEN ? sqlite3_system_errno(handle) : 0
+        hasFailed = result != SQLITE_BUSY && result != SQLITE_FULL && code != EDQUOT
+        let cause = code == 0 ? "" : " (\(String(cString: strerror(code))))"
         throw StoreError(
-            "\(path): \(String(cString: sqlite3_errmsg(handle)))",
+            "\(path): \(String(cString: sqlite3_errmsg(handle)))\(cause)",
             isDamage: result == SQLITE_CORRUPT || result == SQLITE_NOTADB)
     }
 

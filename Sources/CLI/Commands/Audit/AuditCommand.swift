@@ -58,6 +58,7 @@ struct AuditCommand: AsyncParsableCommand {
         let scope = AuditScope(day: day, shard: shard)
         let progress: @Sendable (String, Double) -> Void = { Terminal.progress($0, done: $1) }
         let workspace = location.workspace
+        if backup == nil { try workspace.requireReadableDisks(of: workspace.nodesWithFolder) }
         var report =
             if let backup {
                 try await workspace.audit(

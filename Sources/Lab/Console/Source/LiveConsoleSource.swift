@@ -91,7 +91,7 @@ package actor LiveConsoleSource: ConsoleSource {
     /// Only a sender knows how long its payments take. The file's existence asks loads to write their figures into it.
     private func lastSecondOfLoad() -> LoadInterval? {
         if let text = FileStore.read(workspace.loadFile) { return try? JSON.decode(LoadInterval.self, from: text.utf8) }
-        try? FileStore.makeDirectory(workspace.logDirectory, mode: 0o700)
+        try? FileStore.makeDirectory(workspace.logDirectory, mode: 0o700, in: workspace.root)
         try? FileStore.write([], to: workspace.loadFile, mode: 0o644)
         return nil
     }

@@ -156,7 +156,7 @@ extension Certificates {
     package func carryOut(_ step: AuthorityStep, cluster: ClusterID) throws(Failure) {
         switch step {
         case .add:
-            if FileStore.exists(key(Self.newKey)), (try? issuer(key: Self.newKey)) != nil { return }
+            if try FileStore.bytesIfPresent(key(Self.newKey)) != nil, (try? issuer(key: Self.newKey)) != nil { return }
             let new = try Self.newAuthority(of: cluster)
             let text = try FileStore.bytes(authority) + new.certificatePEM
             try FileStore.replace(key(Self.newKey), with: new.stored.keyPEM, mode: 0o600)

@@ -16,10 +16,10 @@ package struct GatewayFaultFiles: Sendable {
     /// All lines have this length, so the offset after an append tells a writer the number of its line.
     private static let lineBytes = 64
 
-    fileprivate let folder: String
+    fileprivate let root, folder: String
 
     package func begin(_ fault: some Encodable, number: Int) throws(Failure) {
-        try FileStore.makeDirectory("\(folder)/active", mode: 0o700)
+        try FileStore.makeDirectory("\(folder)/active", mode: 0o700, in: root)
         try FileStore.replace("\(folder)/active/\(number)", with: JSON.text(fault))
     }
 
@@ -27,7 +27,9 @@ package struct GatewayFaultFiles: Sendable {
 
     package func removeAll() throws(Failure) { try FileStore.removeAll(folder) }
 
-    package func traps(of participant: ParticipantID) -> TrapFiles { TrapFiles(folder: "\(folder)/\(participant)") }
+    package func traps(of participant: ParticipantID) -> TrapFiles {
+        TrapFiles(root: root, folder: "\(folder)/\(participant)")
+    }
 
     /// Whether the cluster ever had a fault or a trap at its gateways. It costs one system call.
     package var areUsed: Bool { FileStore.exists(folder) }
@@ -80,5 +82,5 @@ package struct GatewayFaultFiles: Sendable {
 }
 
 extension Workspace {
-    package var gatewayFaults: GatewayFaultFiles { GatewayFaultFiles(folder: "\(gatewayDirectory)/faults") }
+    package var gatewayFaults: GatewayFaultFiles { GatewayFaultFiles(root: root, folder: "\(gatewayDirectory)/faults") }
 }

@@ -22,7 +22,7 @@ package struct GatewayLock: Sendable {
     private let report: String
 
     package init(_ workspace: Workspace, number: Int) async throws {
-        try FileStore.makeDirectory(workspace.gatewayDirectory, mode: 0o700)
+        try FileStore.makeDirectory(workspace.gatewayDirectory, mode: 0o700, in: workspace.root)
         let path = "\(workspace.gatewayDirectory)/\(number).lock"
         let descriptor = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
         guard descriptor >= 0 else { throw Failure.file(path: path, action: "open", code: errno) }

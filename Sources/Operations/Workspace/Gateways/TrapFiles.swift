@@ -13,10 +13,10 @@ import SuanpanText
 /// gateway/faults/5001/task-7   whether the run has done task 7, once it has tried
 /// ```
 package struct TrapFiles: Sendable {
-    let folder: String
+    let root, folder: String
 
     package func write(plan: some Encodable) throws(Failure) {
-        try FileStore.makeDirectory(folder, mode: 0o700)
+        try FileStore.makeDirectory(folder, mode: 0o700, in: root)
         try FileStore.replace("\(folder)/plan", with: JSON.text(plan))
     }
 

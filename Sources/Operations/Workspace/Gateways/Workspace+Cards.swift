@@ -33,7 +33,7 @@ extension Workspace {
 
     /// Keeps a second link away from the file, until this process ends.
     package func lockCardFile(of network: ParticipantID) async throws {
-        try FileStore.makeDirectory(gatewayDirectory, mode: 0o700)
+        try FileStore.makeDirectory(gatewayDirectory, mode: 0o700, in: root)
         let path = "\(gatewayDirectory)/card-link-\(network).lock"
         let descriptor = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
         guard descriptor >= 0 else { throw Failure.file(path: path, action: "open", code: errno) }

@@ -37,7 +37,7 @@ extension Workspace {
             (try? Trust(credentials))?.revokesAny == true
         {
             // A full disk must not delay a revocation. The next call tries again.
-            try? FileStore.makeDirectory(gatewayDirectory, mode: 0o700)
+            try? FileStore.makeDirectory(gatewayDirectory, mode: 0o700, in: root)
             try? FileStore.replace(own, with: lists)
         }
         return credentials

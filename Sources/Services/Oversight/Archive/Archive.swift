@@ -72,7 +72,7 @@ package struct Archive: Sendable {
                 if !isKnown { gaps.add(window, "the manifest is missing or damaged") }
                 continue
             }
-            if let damage = manifest.damage(in: files, hashesAll: hashesAll) {
+            if let damage = try manifest.damage(in: files, hashesAll: hashesAll) {
                 gaps.add(window, damage)
             } else {
                 parts += manifest.files.map(\.path).filter { $0.hasPrefix("payments/") && isInScope($0) }

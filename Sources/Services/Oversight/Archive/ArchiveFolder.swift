@@ -28,7 +28,7 @@ struct ArchiveFolder: Sendable {
 
     /// Sorted; empty if there is no such folder.
     func names(in folder: String) throws -> [String] {
-        status(folder) == nil ? [] : try FileManager.default.contentsOfDirectory(atPath: self[folder]).sorted()
+        FileStore.exists(self[folder]) ? try FileManager.default.contentsOfDirectory(atPath: self[folder]).sorted() : []
     }
 
     /// The folders `NAME=NUMBER` in a folder.
@@ -69,14 +69,13 @@ struct ArchiveFolder: Sendable {
 
     /// `nil` = there is no such file.
     func load<Value: Decodable>(_ type: Value.Type, from name: String) throws -> Value? {
-        guard status(name) != nil else { return nil }
-        let bytes = (try? read(name)) ?? []
+        guard let bytes = try FileStore.bytesIfPresent(self[name]) else { return nil }
         try (type as? any VersionedJSON.Type)?.requireKnownVersion(of: bytes, at: self[name])
         if let value = try? JSON.decode(type, from: bytes) { return value }
-        throw Failure(.archive, "\(self[name]) is unreadable or damaged: restore it from a backup")
+        throw Failure(.archive, "\(self[name]) is damaged: restore it from a backup")
     }
 
-    /// `nil` if the window's manifest is missing or damaged. Throws if it needs a newer program.
+    /// `nil` if the window's manifest is missing or damaged. Throws if it is unreadable, or needs a newer program.
     func intactManifest(of window: WindowID) throws -> Manifest? {
         do {
             return try load(Manifest.self, from: Self.manifest(window))
@@ -105,7 +104,10 @@ struct ArchiveFolder: Sendable {
         for folder in parentsOfNew { try sync(folder) }
     }
 
-    func makeFolder(_ name: String) throws { try FileStore.makeDirectory(self[name], mode: 0o777) }
+    /// Only the empty name makes the archive's own folder.
+    func makeFolder(_ name: String) throws {
+        try FileStore.makeDirectory(name.isEmpty ? path : self[name], mode: 0o777, in: path)
+    }
 
     func remove(_ name: String) throws {
         if status(name) != nil { try FileManager.default.removeItem(atPath: self[name]) }

@@ -3,6 +3,7 @@ import Glibc
 import SuanpanClearingModel
 import SuanpanCommandSupport
 import SuanpanDigests
+import SuanpanFiles
 import SuanpanText
 
 /// The files of a complete window. It is written last, so a window is complete exactly if it has one.
@@ -36,12 +37,13 @@ struct Manifest: VersionedJSON {
     /// What is wrong with the first file that is not as it was written; `nil` = nothing.
     ///
     /// - Parameter hashesAll: otherwise only files are hashed that were touched after the manifest.
-    func damage(in folder: ArchiveFolder, hashesAll: Bool) -> String? {
+    func damage(in folder: ArchiveFolder, hashesAll: Bool) throws -> String? {
         let written = folder.status(ArchiveFolder.manifest(window))?.changed ?? .zero
         for file in files {
-            guard let status = folder.status(file.path) else { return "\(file.path) is missing" }
-            guard hashesAll || status.changed >= written || status.bytes != file.bytes else { continue }
-            if (try? File(file.path, in: folder))?.sha256 != file.sha256 { return "\(file.path) has another SHA-256" }
+            guard FileStore.exists(folder[file.path]) else { return "\(file.path) is missing" }
+            let status = folder.status(file.path)
+            guard hashesAll || status?.changed ?? written >= written || status?.bytes != file.bytes else { continue }
+            if try File(file.path, in: folder).sha256 != file.sha256 { return "\(file.path) has another SHA-256" }
         }
         return nil
     }

@@ -13,12 +13,8 @@ extension ArchiveWriter {
     }
 
     /// Whether a window that was complete has another report now.
-    package func hasChanged(_ window: WindowID, report: [SettlementRow]) -> Bool {
-        manifest(of: window).map { $0.report != report.digest } ?? false
-    }
-
-    private func manifest(of window: WindowID) -> Manifest? {
-        try? folder.load(Manifest.self, from: ArchiveFolder.manifest(window))
+    package func hasChanged(_ window: WindowID, report: [SettlementRow]) throws -> Bool {
+        try folder.intactManifest(of: window).map { $0.report != report.digest } ?? false
     }
 
     /// Takes the archive into a new epoch. What is no longer true moves to `lost/`, and its windows are checked again.
@@ -36,7 +32,7 @@ extension ArchiveWriter {
         let staging = try Staging(in: folder)
         let parts = try await lostParts(from: next, after: lostAfter)
         var first = max(WindowID(1), min(changed, parts.map(\.window).min() ?? changed, checked.next))
-        first = manifest(of: first)?.togetherFrom ?? first
+        first = try folder.intactManifest(of: first)?.togetherFrom ?? first
         try await store(checked: first - 1)
         for (window, tables) in try folder.numbered(WindowID.self, in: "windows") where window >= first {
             let target = "\(aside)/window=\(window)"

@@ -301,9 +301,9 @@ package final class Exporter: Sendable {
             first = min(first, status.epochWindow, status.closed.next)
         }
         let known = first - (Int(Limits.windowsAfterLoss) + 1)
-        let changed = zip(known.following, try await reports(after: known, through: first - 1).0).first {
+        let changed = try zip(known.following, await reports(after: known, through: first - 1).0).first {
             window, rows in
-            rows.map { writer.hasChanged(window, report: $0) } ?? false
+            try rows.map { try writer.hasChanged(window, report: $0) } ?? false
         }
         return changed?.0 ?? first
     }
