@@ -234,32 +234,8 @@ package final class Scenario {
         lost: [NodeID] = [], isForced: Bool = false, recorded: Epoch = .zero,
         hasCentralBank: Bool = false, interrupts: (DisasterRecovery.Step) -> Bool = { _ in false }
     ) -> DisasterRecovery.Step {
-        var recovery = DisasterRecovery(
-            nodes: cluster.topology.nodes, lost: lost, isForced: isForced, recorded: recorded,
-            number: cluster.now.rawValue, now: cluster.now)
-        recovery.hasCentralBank = hasCentralBank
-        let end = cluster.now + .seconds(30)
-        while cluster.now < end, !interrupts(recovery.step) {
-            switch recovery.step {
-            case .send(let request, _): recovery.heard(reply(to: request))
-            case .pause:
-                cluster.run(milliseconds: 100)
-                recovery.resume(now: cluster.now)
-            case .confirm: recovery.confirm()
-            case .restore, .done, .refused: return recovery.step
-            }
-        }
-        return recovery.step
-    }
-
-    private func reply(to request: RecoveryRequest) -> RecoveryReply? {
-        let client = TestClient([.operator("test")])
-        cluster.connect(client, to: request.node)
-        var writer = WireWriter()
-        request.encode(request: 1, into: &writer)
-        cluster.send(writer.bytes, from: client)
-        cluster.settle()
-        return client.reply(to: 1)
+        cluster.recover(
+            lost: lost, isForced: isForced, recorded: recorded, hasCentralBank: hasCentralBank, interrupts: interrupts)
     }
 
     package func change(_ changes: [DirectoryChange]) { perform(DirectoryChangeRequest(changes: changes), .directory) }
@@ -271,5 +247,40 @@ package final class Scenario {
         message.encode(request: 77, into: &writer)
         cluster.send(writer.bytes, from: operatorClient)
         cluster.settle()
+    }
+}
+
+extension EngineCluster {
+    /// See `Scenario.recover`.
+    package func recover(
+        lost: [NodeID] = [], isForced: Bool = false, recorded: Epoch = .zero,
+        hasCentralBank: Bool = false, interrupts: (DisasterRecovery.Step) -> Bool = { _ in false }
+    ) -> DisasterRecovery.Step {
+        var recovery = DisasterRecovery(
+            nodes: topology.nodes, lost: lost, isForced: isForced, recorded: recorded,
+            number: now.rawValue, now: now)
+        recovery.hasCentralBank = hasCentralBank
+        let end = now + .seconds(30)
+        while now < end, !interrupts(recovery.step) {
+            switch recovery.step {
+            case .send(let request, _): recovery.heard(reply(to: request))
+            case .pause:
+                run(milliseconds: 100)
+                recovery.resume(now: now)
+            case .confirm: recovery.confirm()
+            case .restore, .done, .refused: return recovery.step
+            }
+        }
+        return recovery.step
+    }
+
+    private func reply(to request: RecoveryRequest) -> RecoveryReply? {
+        let client = TestClient([.operator("test")])
+        connect(client, to: request.node)
+        var writer = WireWriter()
+        request.encode(request: 1, into: &writer)
+        send(writer.bytes, from: client)
+        settle()
+        return client.reply(to: 1)
     }
 }

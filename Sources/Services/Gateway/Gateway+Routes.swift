@@ -143,6 +143,7 @@ extension Gateway {
     package func respond(to request: HTTPRequest, from caller: Authority) async -> HTTPResponse {
         do {
             let (route, call) = try route(request, from: caller)
+            guard await inbox.halt == nil else { throw Problem.halted }
             return try await route.handler(self, call)
         } catch let error as HTTPError {
             return HTTPResponse(error)

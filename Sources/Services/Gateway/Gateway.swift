@@ -111,6 +111,7 @@ package final class Gateway: GatewayPart {
     package func follow() async {
         await withDiscardingTaskGroup { group in
             group.addTask { await self.feeds.follow() }
+            group.addTask { await self.feeds.endHalts() }
             group.addTask { await self.feeds.deleteOldDays() }
             group.addTask { await self.authorisations.dropEndedRequests() }
             group.addTask { await FXProvider.run(for: self.exchanges) }
@@ -125,6 +126,10 @@ extension Problem {
     )
 
     static let noReply = Problem(.unavailable, "the cluster has not replied: send the same request again")
+
+    static let halted = Problem(
+        .unavailable,
+        "the cluster has forgotten payments, and waits for its operator: send the same request again later")
 
     static let dayExpired = Problem(
         .expired,

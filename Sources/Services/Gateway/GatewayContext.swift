@@ -22,6 +22,9 @@ final class GatewayContext: Sendable {
     let clock: @Sendable () -> WallTime
     let log: Logger
     let agentCache = AgentCache()
+    /// The latest day that a shard is known to have as its first open one. A day never reopens, so this stays ahead
+    /// of the clock after the cluster has run with a wrong date.
+    let firstOpenDay = Mutex(BusinessDay.none)
     /// The payments of the bulk requests in progress, and the transactions of ISO 20022 messages.
     let transactions = ItemQuota("transactions")
 
@@ -63,8 +66,26 @@ extension GatewayPart {
     /// The days for which the store takes messages. The cluster keeps no earlier day, and has opened no later one.
     var messageDays: ClosedRange<BusinessDay> {
         let today = today
+        let latest = max(today, context.firstOpenDay.withLock { $0 })
         return today.before(
-            UInt16(MessageStore.keptDays))...BusinessDay(today.rawValue + UInt16(Limits.maximumOpenDays))
+            UInt16(MessageStore.keptDays))...BusinessDay(latest.rawValue + UInt16(Limits.maximumOpenDays))
     }
 
+    /// Like `messageDays`, but asks the cluster before it leaves one of these ids out as too late.
+    func messageDays(for ids: some Sequence<TransactionID>) async -> ClosedRange<BusinessDay> {
+        let days = messageDays
+        let late = ids.filter { $0.day > days.upperBound }
+        guard !late.isEmpty else { return days }
+        for shard in Set(late.map(reader.topology.slots.route)) where !shard.isDirectory {
+            _ = try? await openDays(of: shard)
+        }
+        return messageDays
+    }
+
+    /// Asks a shard for its open days, and lets `messageDays` follow them.
+    func openDays(of shard: ShardID) async throws -> ClosedRange<BusinessDay>? {
+        let open = try await reader.openDays(of: shard)
+        context.firstOpenDay.withLock { $0 = max($0, open?.lowerBound ?? .none) }
+        return open
+    }
 }

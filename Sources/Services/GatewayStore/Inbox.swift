@@ -65,6 +65,26 @@ package final class Inbox: Sendable {
         package let generation: Int
     }
 
+    /// The state of an inbox that is ahead of its cluster. It takes no batch, and its gateway serves nobody.
+    package struct Halt: Equatable, Sendable {
+        /// The epoch that has forgotten payments.
+        package let epoch: Epoch
+        /// Whether the cluster was seen to lack events of the inbox. Then their return shows that it is whole again.
+        package let hasMissedEvents: Bool
+
+        package init(epoch: Epoch, hasMissedEvents: Bool) {
+            self.epoch = epoch
+            self.hasMissedEvents = hasMissedEvents
+        }
+    }
+
+    package struct StoredEvent: Sendable {
+        package let participant: ParticipantID
+        package let line: PaymentNotification
+        /// An ordinal at or before the event's.
+        package let since: Ordinal
+    }
+
     private final class Holder { var file: InboxFile? }
 
     private struct Shared {
@@ -73,6 +93,9 @@ package final class Inbox: Sendable {
         var error: (any Error)?
         var waiting: [Batch] = []
         var waitingLines = 0
+        /// It holds also if the file could not store it.
+        var halt: Halt?
+        var hasTriedFile = false
     }
 
     /// The longest authorisation timeout and one more minute, in milliseconds.
@@ -140,7 +163,9 @@ package final class Inbox: Sendable {
         }
         for (old, members) in byEpoch where old < epoch {
             let fork = try await forks(shard, old)
-            for member in members { try await run { try $0.enter(fork, from: old, for: member) } }
+            for member in members {
+                try await run { try $0.enter($0.earliest(fork, from: old), from: old, for: member) }
+            }
             polls.wake(Set(members))
         }
     }
@@ -150,6 +175,59 @@ package final class Inbox: Sendable {
         for participant in try await run({ $0.participants }) {
             while !Task.isCancelled, try await run({ try $0.deleteSome(of: participant, before: day) }) {}
         }
+    }
+
+    // MARK: - Halts
+
+    /// The first call reads it from the file, where it outlives the process.
+    package var halt: Halt? {
+        get async {
+            if !shared.withLock({ $0.hasTriedFile }) { try? await run { _ in } }
+            return shared.withLock { $0.halt }
+        }
+    }
+
+    /// Begins a halt, unless there is one, and ends the subscriptions of all members.
+    package func beginHalt(in epoch: Epoch) async throws {
+        let halt = shared.withLock { shared in
+            shared.generation += 1
+            shared.error = StoreError("the inbox is ahead of the cluster")
+            shared.halt = shared.halt ?? Halt(epoch: epoch, hasMissedEvents: false)
+            return shared.halt!
+        }
+        try await store(halt)
+    }
+
+    package func store(_ halt: Halt) async throws {
+        shared.withLock { $0.halt = halt }
+        try await run { if $0.halt != halt { try $0.store(halt) } }
+    }
+
+    /// - Parameter forks: where the shards of a new epoch have parted from the inbox, at the earliest.
+    package func endHalt(forks: [Fork]) async throws {
+        try await run { try $0.store(nil, forks: forks) }
+        shared.withLock { $0.halt = nil }
+    }
+
+    /// The next 100 events of these participants in a shard, going back from the newest.
+    package func events(of participants: Set<ParticipantID>, in shard: ShardID, before last: StoredEvent?) async throws
+        -> [StoredEvent]
+    {
+        let statement = """
+            SELECT line, since FROM events WHERE participant = $1 AND shard = $2 AND position < $3
+            ORDER BY position DESC LIMIT 100
+            """
+        let end = last?.line.position ?? UInt64(Int64.max)
+        var events: [StoredEvent] = []
+        for party in participants {
+            events += try await run { file in
+                try file.database.run(statement, Value(party.rawValue), Value(shard.rawValue), Value(end)).map {
+                    StoredEvent(participant: party, line: try InboxFile.line($0[0]), since: Ordinal($0[1].integer))
+                }
+            }
+            events = Array(events.sorted { $0.line.position > $1.line.position }.prefix(100))
+        }
+        return events
     }
 
     // MARK: - Reading
@@ -167,7 +245,7 @@ package final class Inbox: Sendable {
                 let page = try await run { try $0.page(of: participant, after: cursor, limit: limit) }
                 guard let (shard, old) = page.needsFork else { return page }
                 let fork = try await forks(shard, old)
-                try await run { $0.forks[shard, default: [:]][old] = fork }
+                try await run { $0.forks[shard, default: [:]][old] = try $0.earliest(fork, from: old) }
             }
         }
     }
@@ -343,14 +421,25 @@ package final class Inbox: Sendable {
     private func use<Reply>(_ holder: Holder, _ work: (InboxFile) throws -> Reply) throws -> Reply {
         if holder.file?.database.isUsable == false { close(holder, after: StoreError("\(path) was deleted")) }
         do {
-            let file = try holder.file ?? InboxFile(path: path, topology: topology)
-            holder.file = file
+            let file = try holder.file ?? open(holder)
             return try work(file)
         } catch {
             close(holder, after: error)
             if (error as? StoreError)?.isDamage == true { try SQLite.move(path, to: path + ".old") }
             throw error
         }
+    }
+
+    private func open(_ holder: Holder) throws -> InboxFile {
+        defer {
+            shared.withLock {
+                $0.hasTriedFile = true
+                $0.halt = $0.halt ?? holder.file?.halt
+            }
+        }
+        let file = try InboxFile(path: path, topology: topology)
+        holder.file = file
+        return file
     }
 
     private func close(_ holder: Holder, after error: any Error) {

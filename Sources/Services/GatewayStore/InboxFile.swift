@@ -37,6 +37,10 @@ final class InboxFile {
         CREATE TABLE IF NOT EXISTS lost (participant, shard, position, time, day, line, last_position, last_time,
             PRIMARY KEY (participant, shard, position, time)) WITHOUT ROWID
         """,
+        // It has a row while the inbox is ahead of its cluster.
+        "CREATE TABLE IF NOT EXISTS halt (epoch, has_missed_events)",
+        // The forks that the inbox has found itself after a halt, by the epoch that followed.
+        "CREATE TABLE IF NOT EXISTS forks (shard, epoch, time, next)",
         "CREATE TABLE IF NOT EXISTS progress (participant, shard, next, gap, epoch, PRIMARY KEY (participant, shard))",
         """
         CREATE TABLE IF NOT EXISTS reports (participant, window, day, row,
@@ -66,6 +70,7 @@ final class InboxFile {
     private var oldestUncommitted = WallTime(.max)
     /// By the older epoch, as far as somebody has needed them.
     var forks: [ShardID: [EpochID: Fork]] = [:]
+    private(set) var halt: Inbox.Halt?
 
     init(path: String, topology: ClusterTopology) throws {
         database = try SQLite(path: path, setUp: Self.setUp)
@@ -75,6 +80,9 @@ final class InboxFile {
         try database.run("INSERT INTO cluster SELECT $1 WHERE NOT EXISTS (SELECT * FROM cluster)", .bytes(cluster))
         guard try database.run("SELECT id FROM cluster").first?[0].bytes == cluster else {
             throw StoreError("\(path) belongs to another cluster", isDamage: true)
+        }
+        halt = try database.run("SELECT epoch, has_missed_events FROM halt").first.map {
+            Inbox.Halt(epoch: Epoch(.init(clamping: $0[0].integer)), hasMissedEvents: $0[1].integer != 0)
         }
         for row in try database.run("SELECT participant, shard, next, gap, epoch FROM progress") {
             guard progress.indices.contains(Int(row[1].integer) - 1) else { throw Self.damage }
@@ -162,6 +170,40 @@ final class InboxFile {
     }
 
     // MARK: - Losses
+
+    /// Replaces the halt, and adds the forks that were found at its end.
+    func store(_ halt: Inbox.Halt?, forks found: [Fork] = []) throws {
+        try transaction {
+            try database.run("DELETE FROM halt")
+            if let halt {
+                try database.run(
+                    "INSERT INTO halt VALUES ($1, $2)", Value(halt.epoch.rawValue), Value(halt.hasMissedEvents ? 1 : 0))
+            }
+            try database.run(
+                "INSERT INTO forks VALUES ($1, $2, $3, $4)",
+                forEach: found.map {
+                    [
+                        Value($0.shard.rawValue), Value($0.epoch.number.rawValue), Value($0.time.rawValue),
+                        Value($0.next.rawValue),
+                    ]
+                })
+        }
+        // A commit alone does not sync.
+        try database.run("PRAGMA wal_checkpoint(FULL)")
+        self.halt = halt
+        forks = [:]
+    }
+
+    /// Moves a fork of the cluster back to those that the inbox has found since the older epoch.
+    func earliest(_ fork: Fork, from old: EpochID) throws -> Fork {
+        var fork = fork
+        let statement = "SELECT time, next FROM forks WHERE shard = $1 AND epoch > $2"
+        for row in try database.run(statement, Value(fork.shard.rawValue), Value(old.number.rawValue)) {
+            fork.time = min(fork.time, WallTime(row[0].integer))
+            fork.next = min(fork.next, Ordinal(row[1].integer))
+        }
+        return fork
+    }
 
     /// Takes a participant from an older epoch into that of the fork. Its events beyond the fork are lost.
     func enter(_ fork: Fork, from old: EpochID, for participant: ParticipantID) throws {

@@ -1,6 +1,7 @@
 import NIOCore
 import SuanpanClearingModel
 import SuanpanEngineTestKit
+import SuanpanLogTestKit
 import SuanpanTLS
 import SuanpanWire
 import Testing
@@ -11,6 +12,8 @@ final class EngineBridge: SecureConnectionDelegate {
     /// So many of the next replies to submissions are lost, each with its connection. Their records are decided.
     var repliesToLose = 0
     private(set) var lostReplies = 0
+    /// The disk that the node does not run on.
+    var otherDisk = MemoryDisk()
 
     private let context: TLSContext
     private let buffers = TLSBuffers()
@@ -26,6 +29,13 @@ final class EngineBridge: SecureConnectionDelegate {
         try SecureConnection.setOptions(of: channel)
         try channel.pipeline.syncOperations.addHandler(
             SecureConnection(context: context, buffers: buffers, delegate: self))
+    }
+
+    /// Restarts the node on the other disk.
+    func swapDisk() {
+        cluster.kill(NodeID(1))
+        swap(&otherDisk, &cluster.machines[0].disk)
+        cluster.start(NodeID(1))
     }
 
     /// Sends what the engine has written to its clients.

@@ -43,6 +43,8 @@ final class TestNetwork: Sendable {
 
     private struct Running {
         let gateway: Gateway
+        let inbox: Inbox
+        let inboxPath: String
         let client: SuanpanClient
         let following: Task<Void, Never>
     }
@@ -61,6 +63,7 @@ final class TestNetwork: Sendable {
     private let bridge: NIOLoopBound<EngineBridge>
     private let authority: IssuedCertificate
     private let wall: Mutex<WallTime>
+    private let gatewayTime = Mutex<WallTime?>(nil)
     private let gateways = Mutex<[Int: Running]>([:])
 
     /// Call `end` afterwards.
@@ -202,6 +205,9 @@ final class TestNetwork: Sendable {
         }
     }
 
+    /// From now on, only the clock of the engine moves.
+    func stopGatewayClocks() { gatewayTime.withLock { $0 = now } }
+
     // MARK: - Gateways
 
     /// A caller with this participant's certificate.
@@ -223,16 +229,36 @@ final class TestNetwork: Sendable {
         try? blocking { await running.following.value }
     }
 
-    private func startGateway(hasTestAccounts: Bool, _ faults: (any FaultSource)?) throws -> Running {
+    func inbox(ofGateway number: Int) -> Inbox { gateways.withLock { $0[number]!.inbox } }
+
+    /// Starts a gateway again, with a copy of the files that its inbox has now.
+    func restart(gateway number: Int) throws {
+        let old = gateways.withLock { $0[number]! }
+        stop(gateway: number)
+        let path = "\(folder)/inbox-\(UUID()).sqlite"
+        for suffix in ["", "-wal"] {
+            try FileManager.default.copyItem(atPath: old.inboxPath + suffix, toPath: path + suffix)
+        }
+        let running = try startGateway(hasTestAccounts: false, nil, inboxPath: path)
+        gateways.withLock { $0[number] = running }
+    }
+
+    private func startGateway(hasTestAccounts: Bool, _ faults: (any FaultSource)?, inboxPath: String? = nil) throws
+        -> Running
+    {
+        let inboxPath = inboxPath ?? "\(folder)/inbox-\(UUID()).sqlite"
+        let inbox = try Inbox(path: inboxPath, topology: ledger.topology)
         let client = try connect(as: Self.members)
         let members = Self.members.map { ($0, Member(client: client, standsIn: Self.standIns.contains($0))) }
         let gateway = try Gateway(
             members: Dictionary(uniqueKeysWithValues: members), reader: client, key: key,
             messages: MessageStore(location: store.location, share: 1 << 30),
-            inbox: Inbox(path: "\(folder)/inbox-\(UUID()).sqlite", topology: ledger.topology),
-            hasTestAccounts: hasTestAccounts, faults: faults, clock: { self.now },
+            inbox: inbox,
+            hasTestAccounts: hasTestAccounts, faults: faults, clock: { self.gatewayTime.withLock { $0 } ?? self.now },
             log: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
-        return Running(gateway: gateway, client: client, following: Task.detached { await gateway.follow() })
+        return Running(
+            gateway: gateway, inbox: inbox, inboxPath: inboxPath, client: client,
+            following: Task.detached { await gateway.follow() })
     }
 }
 

@@ -81,7 +81,7 @@ final class Feeds: GatewayPart {
                 // This machine's clock may be wrong, and so may one shard's. So the earliest of all days counts.
                 var day = today
                 for shard in try await reader.livingShards() {
-                    day = min(day, try await reader.openDays(of: shard)?.lowerBound ?? .none)
+                    day = min(day, try await openDays(of: shard)?.lowerBound ?? .none)
                 }
                 let first = day.before(UInt16(MessageStore.keptDays))
                 // An event may have the id of the day before.

@@ -129,6 +129,7 @@ final class MemberFeed: Sendable {
     private func fillInbox() async throws {
         while true {
             let start = try await owner.inbox.coverage(of: participants)
+            guard await owner.inbox.halt == nil else { return }
             state.withLock { $0.front = start.newest }
             do {
                 try await withThrowingDiscardingTaskGroup { group in
@@ -138,7 +139,11 @@ final class MemberFeed: Sendable {
                     }
                     group.addTask { try await self.watchLag() }
                 }
-            } catch is NewEpoch {}
+            } catch is NewEpoch {
+            } catch ClientError.refused(let refusal) where refusal.code == .cursorAhead {
+                try await owner.inbox.beginHalt(in: start.epochs.max()?.number ?? .zero)
+                throw ClientError.refused(refusal)
+            }
         }
     }
 

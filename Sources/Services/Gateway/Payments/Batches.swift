@@ -92,7 +92,7 @@ final class Batches: GatewayPart {
         let wait = try call.wait()
         let client = try call.member(debtor).client
         let batch = try await read(batch: Array(call.request.body.readableBytesView), of: debtor, with: client)
-        guard let open = try await client.openDays(of: client.topology.slots.home(of: debtor)) else {
+        guard let open = try await openDays(of: client.topology.slots.home(of: debtor)) else {
             throw Problem(.unavailable, "the cluster has no open business day yet: upload the file again")
         }
         let past = try await history(of: batch, open: open, with: client)

@@ -62,7 +62,7 @@ extension Submitter {
             let positions = own.filter { paid[ids[$0]] == nil }
             // An id of a closed day, or of one that is too far ahead to be sent, must not use up its references.
             let first = own.contains { ids[$0].day < today } ? try await firstOpenDay(of: sender) : .none
-            let last = messageDays.upperBound
+            let last = await messageDays(for: ids).upperBound
             var bindings = positions.map { position in
                 var binding = Binding(names[position], to: ids[position].value, day: ids[position].day)
                 binding.isProbe = ids[position].day < first || ids[position].day > last
@@ -101,7 +101,7 @@ extension Submitter {
     }
 
     private func firstOpenDay(of sender: ParticipantID) async throws -> BusinessDay {
-        try await reader.openDays(of: reader.topology.slots.home(of: sender))?.lowerBound ?? .none
+        try await openDays(of: reader.topology.slots.home(of: sender))?.lowerBound ?? .none
     }
 
     /// The ids among `ids` that the ledger has rejected, or whose day has closed without them.

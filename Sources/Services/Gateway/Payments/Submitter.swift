@@ -62,7 +62,8 @@ final class Submitter: GatewayPart {
     func send(_ submissions: [Submission], wait: Duration) async -> [PaymentResult] {
         let end = ContinuousClock.now + wait
         var results = [PaymentResult](awaiting: submissions.count)
-        let parts = parts(of: submissions, wait: wait, refusingIn: &results)
+        let days = await messageDays(for: submissions.lazy.map(\.record.id))
+        let parts = parts(of: submissions, on: days, wait: wait, refusingIn: &results)
         await results.place(parts) { await self.submit($1, in: $0, until: end) }
         return results
     }
@@ -71,10 +72,10 @@ final class Submitter: GatewayPart {
     ///
     /// It is not inlined, because an async function would allocate its large local values for each request.
     @inline(never)
-    private func parts(of submissions: [Submission], wait: Duration, refusingIn results: inout [PaymentResult])
-        -> [Group: Positioned<Submission>]
-    {
-        let days = messageDays
+    private func parts(
+        of submissions: [Submission], on days: ClosedRange<BusinessDay>, wait: Duration,
+        refusingIn results: inout [PaymentResult]
+    ) -> [Group: Positioned<Submission>] {
         let slots = reader.topology.slots
         let tenant = Tenant.current
         var parts: [Group: Positioned<Submission>] = [:]

@@ -78,6 +78,7 @@ extension Gateway {
     }
 
     fileprivate func checkCluster() async throws {
+        guard await inbox.halt == nil else { throw Problem(.unavailable, Feeds.haltReason) }
         let silent = try await reader.windowStatuses().filter { $0.reply == nil }.map { "\($0.shard)" }
         guard !silent.isEmpty else { return }
         throw Problem(.unavailable, "no leader with a quorum replies for shard \(silent.joined(separator: ", "))")
