@@ -31,6 +31,8 @@ struct MajorityCommits: Invariant {
         var hasNarrowOrLossyLink: Bool
         /// Whether the disk of one of its voters is slow or stalled.
         var hasSlowDisk: Bool
+        /// Whether that leader's own disk is stalled.
+        var hasStalledLeader: Bool
         /// When a node last fell silent for a moment. Its peers cannot tell that from its death.
         var stalledAt: UInt64
 
@@ -45,6 +47,11 @@ struct MajorityCommits: Invariant {
     /// The shards that have moved once without a gain (docs/internals/consensus.md#who-leads). An idle link looks
     /// better than a full one that is just as narrow, and one lossy link may be luckier than another.
     private var moved: Set<ShardID> = []
+
+    /// For each shard, when a leader with a stalled disk last led it. Such a leader gives way after up to eight of the
+    /// majority's syncs, and its successor's election and first commit take five more. So the change may begin within
+    /// the limit, and show only after it.
+    private var stalledLeaders: [ShardID: (term: Term, ledAt: UInt64)] = [:]
 
     init(shards: Int) { watches = Array(repeating: nil, count: shards) }
 
@@ -72,6 +79,7 @@ struct MajorityCommits: Invariant {
         watch.last = sample
         if sample.leader == nil { (watch.last.leader, watch.last.hasSlowClient) = (last.leader, last.hasSlowClient) }
         watches[shard.position] = watch
+        if sample.hasStalledLeader { stalledLeaders[shard] = (sample.committed.term, now) }
         let majority = "shard \(shard), whose majority has needed \(sample.pace) µs since \(watch.since) µs,"
         guard now - watch.progressAt <= sample.limit else {
             return "\(majority) has committed nothing since \(watch.progressAt) µs"
@@ -82,6 +90,9 @@ struct MajorityCommits: Invariant {
             sample.mayMove || last.hasSlowClient || sample.leader == sample.preferred && sample.leader != last.leader
         guard sample.committed.term != last.committed.term, !isPlanned, now > sample.stalledAt + sample.limit
         else { return nil }
+        if let (term, ledAt) = stalledLeaders[shard], term == last.committed.term, ledAt <= watch.since + sample.limit {
+            return nil
+        }
         // Only a write shows that a disk is slow.
         if sample.hasSlowDisk, now <= watch.idleUntil + sample.limit { return nil }
         if sample.hasNarrowOrLossyLink, moved.insert(shard).inserted { return nil }

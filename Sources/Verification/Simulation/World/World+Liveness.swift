@@ -158,7 +158,7 @@ extension World {
                 $0.bandwidth != nil || $0.lossInterval < SimulatedNetwork.Way.usualLossInterval
             },
             hasSlowDisk: places.contains { machines[$0].logSyncDelay > 0 || machines[$0].diskStalledUntil > now },
-            stalledAt: stalledAt)
+            hasStalledLeader: leader?.diskStalledUntil ?? 0 > now, stalledAt: stalledAt)
     }
 
     /// The longest injected round trip between a client and a running node; `nil` if one of these links is cut.
