@@ -80,7 +80,10 @@ final class SimulatedDisk: DiskView {
         case .list: return .names(names.map { FileEntry(name: $0, size: UInt64(files[$0]!.count)) })
         case .open(let name, let create): return open(name, create: create)
         case .preallocate(let name, let bytes): return isFull ? Self.full : with(name) { $0.extend(to: Int(bytes)) }
-        case .fill(let name, let offset, let count): return with(name) { $0.fill(Int(offset)..<Int(offset) + count) }
+        case .fill(let name, let offset, let count):
+            let range = Int(offset)..<Int(offset) + count
+            replaceUnreadable(range, of: name)
+            return with(name) { $0.fill(range) }
         case .write(let name, let offset, let slabs): return write(name, Int(offset), slabs)
         case .sync(let name):
             if failsNextSync {
@@ -151,11 +154,18 @@ final class SimulatedDisk: DiskView {
             position += slab.count
         }
         file.wrote(offset..<position)
-        // A device replaces an unreadable sector when it is written. Only sorted runs are ever written twice.
-        if case .run = name {
-            unreadable.removeAll { $0.file == name && (offset..<position).contains($0.page * SimulatedFile.pageSize) }
-        }
+        replaceUnreadable(offset..<position, of: name)
         return .done
+    }
+
+    /// A device replaces an unreadable sector when it is written.
+    private func replaceUnreadable(_ range: Range<Int>, of name: FileName) {
+        unreadable.removeAll { $0.file == name && range.contains($0.page * SimulatedFile.pageSize) }
+    }
+
+    /// Whether a write of several pages to this segment is not synced yet.
+    func hasLargeWrite(_ name: FileName) -> Bool {
+        name.isSegment && file(name)?.unsettled.contains { $0.count > SimulatedFile.pageSize } == true
     }
 
     private func read(_ name: FileName, _ offset: Int, _ count: Int) -> DiskCompletion.Result {
@@ -194,9 +204,7 @@ final class SimulatedDisk: DiskView {
     func damage(_ kind: DiskDamage, _ random: inout SeededRandom) -> String? {
         let candidates = names.filter { name in
             switch name {
-            case .segment: files[name]!.settled.count > Self.tailWrites
-            // These files get their names only when they are durable, so they have no torn tail.
-            case .checkpoint, .identity, .map: !files[name]!.settled.isEmpty
+            case .segment, .checkpoint, .identity, .map: !files[name]!.settled.isEmpty
             default: false
             }
         }
@@ -250,9 +258,7 @@ final class SimulatedDisk: DiskView {
 
     private func damage(_ name: FileName, _ kind: DiskDamage, _ random: inout SeededRandom) -> String? {
         let file = files[name]!
-        // The newest writes of the newest segment may be its torn tail. Log replay cannot tell damage there from a
-        // crash.
-        let eligible = file.settled.dropLast(name == newestSegment ? Self.tailWrites : 0)
+        let eligible = file.settled
         // The first write of a segment is its header. The last write of an older segment is its table.
         let edge: Range<Int>? =
             switch random.below(16) {
@@ -268,6 +274,20 @@ final class SimulatedDisk: DiskView {
             case 1: range.upperBound - 1 - Int(random.below(UInt64(min(range.count, 64))))
             default: range.lowerBound + Int(random.below(UInt64(range.count)))
             }
+        return damage(name, at: offset, kind, &random)
+    }
+
+    /// Damages the last write to the log, outside its padding.
+    func damageLastWrite(_ kind: DiskDamage, _ random: inout SeededRandom) -> String? {
+        guard let name = newestSegment, let file = files[name], let range = file.settled.last,
+            let end = range.last(where: { file.contents[$0] != 0 })
+        else { return nil }
+        let span = min(end + 1 - range.lowerBound, random.oneIn(3) ? 64 : .max)
+        return damage(name, at: range.lowerBound + Int(random.below(UInt64(span))), kind, &random)
+    }
+
+    private func damage(_ name: FileName, at offset: Int, _ kind: DiskDamage, _ random: inout SeededRandom) -> String? {
+        let file = files[name]!
         let page = offset / SimulatedFile.pageSize
         let start = page * SimulatedFile.pageSize
         switch kind {
@@ -276,7 +296,8 @@ final class SimulatedDisk: DiskView {
             file.damage { $0[offset] ^= bit }
         case .stalePage:
             // This page was written only once, so its old version is empty.
-            file.clear(page: page)
+            guard !isInTail(page, of: name) else { return nil }
+            file.overwrite(with: Array(repeating: 0, count: SimulatedFile.pageSize), at: start)
         case .misdirectedWrite:
             // A write went to the wrong page: this page now has the contents of another page, of this file or of
             // another one.
@@ -286,8 +307,9 @@ final class SimulatedDisk: DiskView {
             else { return nil }
             let source = written.lowerBound / SimulatedFile.pageSize * SimulatedFile.pageSize
             guard other != name || source != start else { return nil }
-            let page = Array(files[other]!.contents.dropFirst(source).prefix(SimulatedFile.pageSize))
-            file.damage { bytes in for (at, byte) in zip(start..<bytes.count, page) { bytes[at] = byte } }
+            let wrong = Array(files[other]!.contents.dropFirst(source).prefix(SimulatedFile.pageSize))
+            guard !isInTail(page, of: name) || !file.wouldZeroSector(with: wrong, at: start) else { return nil }
+            file.overwrite(with: wrong, at: start)
         case .unreadable: unreadable.append((name, page))
         }
         if case .checkpoint = name { harmedCheckpoints.append(name) }
@@ -314,13 +336,22 @@ final class SimulatedDisk: DiskView {
         return random.pick(few.isEmpty ? candidates : few)
     }
 
-    /// Damage never hits this many writes at the end of the newest segment, because log replay may take them for a torn
-    /// tail. At most two write batches are in flight. So if two writes follow a batch, that batch was durable.
+    /// No damage turns a sector into zeros in this many writes at the end of the newest segment, because a torn write
+    /// looks the same. At most two write batches are in flight. So if two writes follow a batch, that batch was durable.
     private static let tailWrites = 2
 
-    /// The device replaces the unreadable sectors. They now read as zeros. Returns whether there were any.
+    private func isInTail(_ page: Int, of name: FileName) -> Bool {
+        name == newestSegment
+            && files[name]!.settled.suffix(Self.tailWrites).contains { $0.contains(page * SimulatedFile.pageSize) }
+    }
+
+    /// The device replaces the unreadable sectors. They now read as zeros, or as ones in the tail of the log. Returns
+    /// whether there were any.
     func replaceUnreadable() -> Bool {
-        for (name, page) in unreadable { files[name]?.clear(page: page) }
+        for (name, page) in unreadable {
+            let bytes = [UInt8](repeating: isInTail(page, of: name) ? 0xFF : 0, count: SimulatedFile.pageSize)
+            files[name]?.overwrite(with: bytes, at: page * SimulatedFile.pageSize)
+        }
         defer { unreadable.removeAll() }
         return !unreadable.isEmpty
     }

@@ -24,7 +24,7 @@ final class SimulatedFile {
     private var phantoms: [(page: Int, platter: [UInt8])] = []
     /// Ranges that were written and synced, oldest first. Damage chooses among them.
     private(set) var settled: [Range<Int>] = []
-    private var unsettled: [Range<Int>] = []
+    private(set) var unsettled: [Range<Int>] = []
 
     deinit { storage.deallocate() }
 
@@ -128,9 +128,17 @@ final class SimulatedFile {
         settled = settled.filter { $0.upperBound <= count }
     }
 
-    /// Replaces a page with zeros without anybody noticing. The file may have become shorter since the page was chosen.
-    func clear(page: Int) {
-        for at in min(page * Self.pageSize, count)..<min((page + 1) * Self.pageSize, count) { storage[at] = 0 }
+    /// Replaces bytes without anybody noticing. The file may have become shorter since the offset was chosen.
+    func overwrite(with bytes: [UInt8], at offset: Int) {
+        for (at, byte) in zip(min(offset, count)..<count, bytes) { storage[at] = byte }
+    }
+
+    /// Whether these bytes would turn a sector with data into zeros.
+    func wouldZeroSector(with bytes: [UInt8], at offset: Int) -> Bool {
+        stride(from: 0, to: bytes.count, by: Self.sectorSize).contains { start in
+            bytes.dropFirst(start).prefix(Self.sectorSize).allSatisfy { $0 == 0 }
+                && contents.dropFirst(offset + start).prefix(Self.sectorSize).contains { $0 != 0 }
+        }
     }
 
     private func remember(_ range: Range<Int>) {

@@ -39,7 +39,13 @@ extension Checker {
         return true
     }
 
-    /// A file of a stopped node is gone or short. Call this before `damaged`, which reads the disk again.
+    /// A process has reported damage. Crashes and power cuts alone must never cause that.
+    func reportedDamage(_ node: NodeID, _ details: String) {
+        guard let track = track(node), !track.wasDamaged else { return }
+        report(RecoveryHasCause.self, "\(track.replica) reports damage: \(details)")
+    }
+
+    /// A stopped node has lost a file, or the end of one. Call this before `damaged`, which reads the disk again.
     func rememberCommitted(on node: NodeID) {
         guard let track = track(node) else { return }
         for shard in shards where track.committedBeforeLoss[shard] == nil {

@@ -1,8 +1,9 @@
-/// Peers repair a replica that takes its undamaged files for damaged. Without this check nobody would notice.
+/// Peers repair a replica that takes its undamaged files for damaged, so without this check nobody would notice. A
+/// replica without peers would stop for good.
 struct RecoveryHasCause: Invariant {
     static let rule =
-        "a replica with an undamaged disk has all its entries and its state, and is not recovering after its group "
-        + "has started (docs/reference/log.md, \"Replaying\")"
+        "a replica with an undamaged disk reports no damage, has all its entries and its state, and is not recovering "
+        + "after its group has started (docs/reference/log.md, \"Replaying\")"
     private(set) var tally = Tally()
 
     /// - Parameters:

@@ -3,13 +3,13 @@ import SuanpanClearingModel
 /// All kinds of faults that the simulator injects (see docs/internals/simulation.md). A kind that means the same as one
 /// in scenarios has its name (`Fault.Kind`).
 package enum FaultKind: String, CaseIterable, Sendable {
-    case kill, killAll, powerOff, powerOffAll, crashPoint
+    case kill, killAll, powerOff, powerOffAll, crashPoint, tornWrite
     case pause, slowNode, busyNodes
     case isolate, split, ring, oneWay, pair, dataCentre, hunt
     case resetLinks, halfOpen, slow, slowLinks, longLinks, narrowLinks, lossyLinks
     case clock, clocksLeap, clockDrift, clocksBack, clocksWrongAtStart, days
     case diskStall, slowDisk, slowSyncs, slowReads, failWrite, failSync, diskFull
-    case damage, runDamage, lostFile, oldImage, wipe, emptied
+    case damage, lastWrite, runDamage, lostFile, oldImage, wipe, emptied
     case restart, transfer
     case burst, garbage, slowReader
     case addNode, decommission, rebalance, cancel, death, unmount, comeBack

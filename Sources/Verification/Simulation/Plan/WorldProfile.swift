@@ -26,11 +26,11 @@ package enum WorldProfile: String, CaseIterable, Sendable {
         case .damage:
             [
                 .damage, .damage, .damage, .runDamage, .runDamage, .lostFile, .lostFile, .emptied, .crashPoint,
-                .oldImage, .powerOff, .transfer,
+                .oldImage, .powerOff, .transfer, .lastWrite, .lastWrite, .tornWrite,
             ]
         case .days: [.days, .clock, .clocksBack, .clocksWrongAtStart, .kill, .isolate]
         case .losses, .service: []
-        case .ledger: [.burst, .slowReads, .slowDisk, .kill, .resetLinks]
+        case .ledger: [.burst, .slowReads, .slowDisk, .kill, .resetLinks, .tornWrite]
         }
     }
 }

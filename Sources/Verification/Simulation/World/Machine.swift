@@ -10,6 +10,8 @@ final class Machine {
         case diskOperation, write, sync, checkpoint, snapshot, output, iteration
         /// Any operation of the thread that writes and merges sorted runs.
         case run
+        /// The sync of a segment after a write of several pages.
+        case largeWrite
     }
 
     let position: Int

@@ -20,7 +20,8 @@ extension World {
         }
         let strikesLater: [FaultKind] = [
             .crashPoint, .hunt, .failWrite, .failSync, .diskFull, .slowReader, .addNode, .decommission, .rebalance,
-            .cancel, .comeBack, .lostDisks, .newEpoch, .copiedBack, .lostCities, .restore, .oldImage,
+            .cancel, .comeBack, .lostDisks, .newEpoch, .copiedBack, .lostCities, .restore, .oldImage, .tornWrite,
+            .lastWrite,
         ]
         if injected[fault.kind] == before, !strikesLater.contains(fault.kind) {
             trace.add(.notice, at: now, node: fault.node, 0, "#\(fault.number) finds nothing to break")
@@ -64,6 +65,10 @@ extension World {
                 random.oneIn(2),
                 fault.lasts
             )
+        case .tornWrite:
+            // The writes that pile up during a stall become one batch with many log records.
+            machine.diskStalledUntil = max(machine.diskStalledUntil, now + random.within(200_000...1_000_000))
+            machine.crash = (.largeWrite, 1, true, fault.lasts / 4)
         case .pause: machine.pausedUntil = max(machine.pausedUntil, now + fault.lasts)
         case .slowNode:
             machine.slowness = random.pick([3, 10])
@@ -155,6 +160,9 @@ extension World {
         case .damage, .runDamage:
             moveVictims(fault)
             damage(fault, &random)
+        case .lastWrite:
+            moveVictims(fault)
+            awaitBareQuorum(fault, &random)
         case .lostFile:
             moveVictims(fault)
             guard let victim = victim(&random) else { return }
@@ -398,6 +406,37 @@ extension World {
         if machine.isDamaged, random.below(4) > (fault.kind == .damage ? 0 : 2) {
             crash(machine, power: random.oneIn(2), downFor: fault.lasts)
         }
+    }
+
+    /// Stops as many voters of a shard as it can spare, so that its next commit needs the disks of the victims.
+    private func awaitBareQuorum(_ fault: PlannedFault, _ random: inout SeededRandom) {
+        guard let victim = victim(&random), let shard = map.shards(of: victim.node).randomElement(using: &random)
+        else { return }
+        let others = checker.members[shard.position].voters.map { machine($0.node).position }
+            .filter { !victims.contains($0) }
+        let laggards = Self.draw(parameters.budget, of: others, &random)
+        for laggard in laggards { crash(machines[laggard], power: false, downFor: 2_000_000) }
+        heal(fault, after: min(fault.lasts, 1_000_000)) { [unowned self] in
+            guard !isHealing else { return }
+            awaitedCommit = (shard, checker.references[shard.position].committed, fault.number)
+            heal(fault, after: 1_000_000) { [unowned self] in damageLastWrite(fault, laggards: laggards) }
+        }
+    }
+
+    /// All nodes crash, and the last write of a victim is damaged. It returns with the laggards, which lack that write.
+    /// The intact replicas return late.
+    private func damageLastWrite(_ fault: PlannedFault, laggards: [Int]) {
+        guard !isHealing else { return }
+        var random = SeededRandom(seed: fault.seed ^ 0x1A57)
+        for one in machines where one.isInstalled {
+            crash(one, power: random.oneIn(2), downFor: nil)
+            let isEarly = laggards.contains(one.position) || victims.contains(one.position)
+            queue.push(.start(node: one.position, life: one.life), at: now + (isEarly ? 50_000 : 1_500_000))
+        }
+        let kind = random.pick([DiskDamage.bitRot, .bitRot, .unreadable, .misdirectedWrite])
+        guard let victim = victim(&random), let what = victim.disk.damageLastWrite(kind, &random) else { return }
+        checker.rememberCommitted(on: victim.node)
+        noteDamage(of: victim, .lastWrite, what)
     }
 
     func eraseRuns(of machine: Machine) {

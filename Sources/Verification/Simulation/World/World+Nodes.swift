@@ -187,6 +187,10 @@ extension World {
         measureLinks(of: machine, all: false)
         engine.endIteration(now: monotonic(machine), wall: wall)
         checker.turned(machine.node, engine: engine)
+        if let (shard, index, fault) = awaitedCommit, checker.references[shard.position].committed > index {
+            awaitedCommit = nil
+            queue.push(.heal(fault), at: now)
+        }
         let effects = engine.takeEffects()
         carryOut(effects, of: machine)
         engine.reuse(effects)
@@ -204,9 +208,13 @@ extension World {
         guard machine.crash?.point == point, machine.drain == nil else { return false }
         machine.crash!.after -= 1
         guard machine.crash!.after <= 0, let crash = machine.crash else { return false }
-        strikes(.crashPoint)
+        strikes(point == .largeWrite ? .tornWrite : .crashPoint)
         trace.add(.fault, at: now, node: machine.position, 0, "crash at \(point)")
         self.crash(machine, power: crash.power, downFor: crash.downFor)
+        // The next process ends too: while it erases the torn tail, or before new batches have covered its place.
+        if point == .largeWrite, !faultRandom.oneIn(3) {
+            machine.crash = (.sync, Int(faultRandom.within(1...8)), faultRandom.oneIn(2), crash.downFor)
+        }
         return true
     }
 
@@ -240,6 +248,9 @@ extension World {
                 event.kind == .stateMismatch || disaster.recorded == .zero && !disaster.isOpen
             {
                 fail("ReplicasAgree", "without a loss, no replica finds that it differs", "shard \(shard): \(fields)")
+            }
+            if event.kind == .damagedRecords, !machine.hasRehearsalDisk {
+                checker.reportedDamage(machine.node, fields)
             }
             // Damage begins to matter when it is found, which may be long after it was done.
             if event.kind == .damagedRecords, isHealing { service.disturb(at: now) }
@@ -299,6 +310,9 @@ extension World {
             default: nil
             }
         if let point, strikes(machine, point) { return }
+        if case .sync(let file) = operation.kind, machine.disk.hasLargeWrite(file), strikes(machine, .largeWrite) {
+            return
+        }
         if machine.lanes[lane].end(operation, perform(operation, of: machine)) {
             for completion in machine.lanes[lane].ended { machine.completed(completion, at: now) }
             machine.lanes[lane].observed()

@@ -49,6 +49,8 @@ package final class World {
     var sleptAt: UInt64?
     /// A node that runs on an old image of its disk, and may not know it yet.
     var unnoticedImage: Machine?
+    /// A fault that takes its next step when a shard commits an entry after `index`.
+    var awaitedCommit: (shard: ShardID, index: LogIndex, fault: Int)?
     /// Why the world may stay down: what no disk has any more.
     var undecided: String?
     /// By how many microseconds all wall clocks are wrong, because of `clocksBack` and of `clocksWrongAtStart`.
