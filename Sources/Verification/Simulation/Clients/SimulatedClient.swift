@@ -80,6 +80,7 @@ final class SimulatedClient {
     func tick(in world: World) {
         core.tick(now: monotonic(world), &out)
         if listener != nil, bank == nil || !world.parameters.hasPromptBanks { wander(in: world) }
+        if listener?.isAheadOfLog == true, world.disaster.imageEpoch == nil { restartListener(in: world) }
         if agent != nil { agentTick(in: world) }
         if role == .office { world.editorsTick() }
         if role != .office, role != .subscriber { submitMore(in: world) }
@@ -140,7 +141,7 @@ final class SimulatedClient {
                 at: world.now + delay)
         case .close(let connection): close(Int(connection.rawValue), in: world)
         case .connectionRefused(_, let refusal):
-            // If all machines have slept for days meanwhile, the client's hello came days too late. A node looks for
+            // If all machines have slept meanwhile, the client's hello came far too late. A node looks for
             // that once a second, and a slow link delays its refusal by up to three more.
             if let sleptAt = world.sleptAt, world.now - sleptAt < 5_000_000, refusal.message.hasPrefix("no hello") {
                 return

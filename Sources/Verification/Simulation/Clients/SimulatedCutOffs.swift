@@ -103,7 +103,7 @@ extension World {
     /// Compares the accounts at the central bank with the ledger.
     func checkMoney() {
         // After a loss, the books agree again when the difference is booked.
-        guard let agent, !agent.bank.awaitsDifference else { return }
+        guard let agent, !agent.bank.awaitsDifference, disaster.imageEpoch == nil else { return }
         let bank = agent.bank
         let open = agent.bank.openTransfers
         for owner in agent.depositors.owners {

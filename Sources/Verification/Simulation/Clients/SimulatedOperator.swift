@@ -201,10 +201,7 @@ extension World {
         }
         continueEdits()
         continueRecovery()
-        // The operator knows the true date. So this helps after an outage of days, and not if the clocks are wrong.
-        for shard in machines.flatMap({ $0.engine?.shardsAwaitingDate ?? [] }) {
-            order(OperateRequest(.confirmDate(shard: shard, today: day)))
-        }
+        watchLogs()
     }
 
     func operatorCallEnded(_ call: CallCompletion) {

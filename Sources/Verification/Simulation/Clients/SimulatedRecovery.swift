@@ -26,6 +26,7 @@ final class SimulatedRecovery {
 
     /// Runs five times in a simulated second.
     func tick(in world: World) {
+        if recovery.hasFenced { world.confirmDate() }
         if let call, !call.isOver { return call.tick(in: world) }
         guard world.now < deadline else { return end("times out: \(recovery.waitingFor)", in: world) }
         if recovery.step == .pause { recovery.resume(now: MonotonicTime(rawValue: world.now * 1_000)) }

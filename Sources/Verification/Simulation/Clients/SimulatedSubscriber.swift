@@ -25,6 +25,8 @@ struct SimulatedListener {
     /// Every line ever received, with the position of the line that was booked before it.
     private var received: [(line: PaymentNotification, previous: Int?)] = []
     fileprivate var random: SeededRandom
+    /// Whether nodes on old images have refused its cursor. It subscribes again after the recovery.
+    fileprivate(set) var isAheadOfLog = false
 
     init(
         _ role: SimulatedClient.Role, _ parameters: WorldParameters, _ topology: ClusterTopology, seed: UInt64
@@ -113,7 +115,11 @@ extension SimulatedClient {
             close(index, in: world)
             core.connectionDown(SuanpanClientCore.ConnectionID(UInt32(index)), now: monotonic(world), &out)
         }
-        guard listener!.random.oneIn(1_500) else { return }
+        if listener!.random.oneIn(1_500) { restartListener(in: world) }
+    }
+
+    func restartListener(in world: World) {
+        listener!.isAheadOfLog = false
         restart(in: world)
         bank?.restart()
         listener!.goBack()
@@ -122,6 +128,9 @@ extension SimulatedClient {
 
     func received(_ feedEvent: FeedEvent, in world: World) {
         switch feedEvent {
+        case .refused(let refusal)
+        where refusal.code == .cursorAhead && world.checker.replyEpoch < world.checker.oldImagesWait.nextEpoch:
+            listener!.isAheadOfLog = true
         case .refused(let refusal):
             world.fail("SubscriberIsWelcome", "no node refuses a correct subscriber permanently", refusal.message)
         case .received(let part):

@@ -1,6 +1,7 @@
 import SuanpanAudit
 import SuanpanClearingModel
 import SuanpanFileFormats
+import SuanpanLedger
 import SuanpanRaft
 import SuanpanWire
 
@@ -37,6 +38,10 @@ extension Checker {
                 KnownEntry(
                     term: record.term, previousTerm: record.kind == .entry ? record.previousTerm : nil,
                     kind: record.detail, checksum: record.checksum, payload: known?.payload ?? arena.keep(payload)))
+        }
+        if known == nil { report(OldImagesWait.self, oldImagesWait.wrote(record, by: replica)) }
+        if !record.shard.isDirectory, record.detail == EntryKind.data.rawValue, let header = EntryHeader.peek(payload) {
+            newestStamps[shard] = max(newestStamps[shard], header.ledgerTime)
         }
         if known == nil, record.detail == EntryKind.configuration.rawValue,
             let membership = try? Membership(decoding: Slab(copying: payload))

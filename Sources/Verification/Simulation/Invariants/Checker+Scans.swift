@@ -24,7 +24,7 @@ extension Checker {
             track.log.forgetScan()
             scan(track)
         }
-        report(RefusalIsFinal.self, refusalIsFinal.finished(replay, lostIn: oneHistory.lostIn))
+        report(RefusalIsFinal.self, refusalIsFinal.finished(replay, lostIn: shards.map(wentBackIn)))
         for id in realTimeOrder.ids where violation == nil { find(id, running) }
     }
 

@@ -46,6 +46,8 @@ package final class Checker {
     /// These two have one element for each shard.
     var tables: [WrittenEntries]
     var references: [ReferenceLog]
+    /// For each clearing shard, the latest ledger time in any entry that was written.
+    var newestStamps: [WallTime]
     /// The reports of closed windows.
     var reports: ReportTable
     /// After a disaster recovery, the windows up to this one are right only together. Also without a loss, a credit
@@ -115,6 +117,7 @@ package final class Checker {
     var keptEntries = KeptEntries()
     var mapConverges = MapConverges()
     var oneHistory: OneHistory
+    var oldImagesWait = OldImagesWait()
 
     /// - Parameters:
     ///   - fingerprintMask: the same as in the cluster's `LedgerOptions`.
@@ -134,6 +137,7 @@ package final class Checker {
         oneHistory = OneHistory(shards: count)
         tables = Array(repeating: WrittenEntries(), count: count)
         references = Array(repeating: ReferenceLog(), count: count)
+        newestStamps = Array(repeating: .zero, count: count)
         reports = ReportTable(shards: topology.shardCount)
         tracks = Array(repeating: nil, count: Int(topology.nodes.map(\.id.rawValue).max() ?? 0) + 1)
         map = ClusterMap(topology, bootstrapID: 0)
@@ -159,7 +163,7 @@ package final class Checker {
             realTimeOrder, boundedMemory, notifiedPayments, equalReports, netPositions, closedWindows, prefundedOnly,
             settledOnce, moneyAtCentralBank, onlyPartiesLearn, rightsAtAcceptance, timeoutsRun, identifiersStay,
             blocksHold, equalSortedRuns, sortedRunsComplete, keptEntries, mapConverges, oneHistory,
-            recoveryMakesNoMoney, noLostUpdate, successorCanWin,
+            recoveryMakesNoMoney, noLostUpdate, successorCanWin, oldImagesWait,
         ]
         return Coverage(rows: (invariants + products.all).map { $0.coverage })
     }

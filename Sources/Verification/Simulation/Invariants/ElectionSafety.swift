@@ -7,7 +7,7 @@ struct ElectionSafety: Invariant {
     static let rule = "a term has at most one leader (Raft §5.2), and a removed replica keeps its term, vote and log"
     private(set) var tally = Tally()
     /// For each shard, the leader of each term.
-    private var leaders: [[Term: ReplicaID]]
+    var leaders: [[Term: ReplicaID]]
 
     init(shards: Int) { leaders = Array(repeating: [:], count: shards) }
 

@@ -95,16 +95,18 @@ extension Checker {
             }
         }
         report(OneHistory.self, oneHistory.wentBack(shard, in: epoch, to: shared, of: reference, witnesses: witnesses))
-        if shared < reference.committed { goBack(shard, to: shared) }
+        if shared < reference.committed { goBack(to: [(shard, shared)]) }
         if iteration.term(at: shared.next)?.epoch ?? epoch < epoch, shared < reference.committed {
             RareEvent.lostEntriesReplaced.happened()
         }
     }
 
-    private func goBack(_ shard: ShardID, to shared: LogIndex) {
-        (shard.isDirectory ? RareEvent.directoryEntriesLost : .shardEntriesLost).happened()
-        references[shard.position].cut(after: shared)
-        commits.removeAll { $0.shard == shard && $0.index > shared }
+    func goBack(to ends: [(shard: ShardID, shared: LogIndex)]) {
+        for (shard, shared) in ends {
+            (shard.isDirectory ? RareEvent.directoryEntriesLost : .shardEntriesLost).happened()
+            references[shard.position].cut(after: shared)
+            commits.removeAll { $0.shard == shard && $0.index > shared }
+        }
         replay = newReplay()
         replay.announce(map.epoch)
         products.forget()
@@ -116,6 +118,10 @@ extension Checker {
             replay.apply(payload, shard: shard, index: index, term: term)
             if !shard.isDirectory { checkRecords(of: shard, from: first, isAgain: true) }
         }
+        for (shard, shared) in ends { forget(after: shared, of: shard) }
+    }
+
+    private func forget(after shared: LogIndex, of shard: ShardID) {
         equalStates.forget(shard)
         if shard.isDirectory {
             directoryChanged(isLoss: true)
@@ -150,8 +156,12 @@ extension Checker {
         }
     }
 
+    /// The last epoch that has begun with a shorter history of a shard. Old images have leaders, so the map records no
+    /// loss for them.
+    func wentBackIn(_ shard: ShardID) -> Epoch { max(oneHistory.lostIn[shard.position], oldImagesWait.nextEpoch) }
+
     /// Whether a reply was sent before the history of a shard went back.
-    func isOutdated(_ shard: ShardID) -> Bool { replyEpoch < oneHistory.lostIn[shard.position] }
+    func isOutdated(_ shard: ShardID) -> Bool { replyEpoch < wentBackIn(shard) }
 
     /// Whether every shard has begun the epoch of the last loss. Before that, the shards contradict each other.
     var agreesOnLosses: Bool { begun.min() ?? .zero >= oneHistory.lostIn.max() ?? .zero }

@@ -7,7 +7,7 @@ package enum FaultKind: String, CaseIterable, Sendable {
     case pause, slowNode, busyNodes
     case isolate, split, ring, oneWay, pair, dataCentre, hunt
     case resetLinks, halfOpen, slow, slowLinks, longLinks, narrowLinks, lossyLinks
-    case clock, clocksLeap, clockDrift, clocksBack, clocksWrongAtStart, days
+    case clock, clocksLeap, clockDrift, clocksBack, clocksWrongAtStart, days, outage
     case diskStall, slowDisk, slowSyncs, slowReads, failWrite, failSync, diskFull
     case damage, lastWrite, runDamage, lostFile, oldImage, wipe, emptied
     case restart, transfer

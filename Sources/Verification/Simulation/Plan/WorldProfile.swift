@@ -28,7 +28,7 @@ package enum WorldProfile: String, CaseIterable, Sendable {
                 .damage, .damage, .damage, .runDamage, .runDamage, .lostFile, .lostFile, .emptied, .crashPoint,
                 .oldImage, .powerOff, .transfer, .lastWrite, .lastWrite, .tornWrite,
             ]
-        case .days: [.days, .clock, .clocksBack, .clocksWrongAtStart, .kill, .isolate]
+        case .days: [.days, .clock, .clocksBack, .clocksWrongAtStart, .outage, .kill, .isolate]
         case .losses, .service: []
         case .ledger: [.burst, .slowReads, .slowDisk, .kill, .resetLinks, .tornWrite]
         }
@@ -188,7 +188,7 @@ extension WorldParameters {
 
     private mutating func drawLosses() {
         hasBackup = chance("hasBackup", 50)
-        let kinds: [FaultKind] = [.lostDisks, .lostDisks, .lostDisks, .newEpoch, .copiedBack]
+        let kinds: [FaultKind] = [.lostDisks, .lostDisks, .lostDisks, .newEpoch, .copiedBack, .copiedBack]
         addFaults("loss", 1...4, of: kinds + (hasBackup ? [.lostCities, .lostCities] : []))
         recoveryFaults = draws.subset("recovery", of: [.interruptedRecovery, .secondOperator], percent: 50)
         // A loss and its disaster recovery take several seconds.

@@ -1,6 +1,7 @@
 import SuanpanClearingModel
 import SuanpanEngine
 import SuanpanLogStore
+import SuanpanRaft
 import SuanpanWire
 
 /// One simulated node: a process that starts and ends, a disk that stays, and two clocks.
@@ -41,7 +42,7 @@ final class Machine {
     var wallOffset: Int64 = 0
     /// By how many microseconds an NTP server has moved the wall clock of the present process.
     var leap: Int64 = 0
-    /// Whether the present process may have started with a clock that is days ahead of its log. It then takes any jump
+    /// Whether the present process may have started with a clock that is far ahead of its log. It then takes any jump
     /// back for the repair.
     var mayDistrustClock = false
 
@@ -110,6 +111,11 @@ final class Machine {
     func sleep(microseconds: UInt64) { anchor.value += microseconds * 1_000 }
 
     var isUp: Bool { engine != nil || newcomer != nil }
+
+    /// The node's replica of a shard; `nil` if it has none, or no engine runs.
+    func raft(of shard: ShardID) -> RaftInspection? {
+        engine.flatMap { (0..<$0.inspectedGroups).lazy.map($0.inspectGroup).first { $0.shard == shard } }?.raft
+    }
 
     // MARK: The process, whatever it is at the moment
 

@@ -47,7 +47,7 @@ extension World {
         case .pause: machine.isUp && now + fault.lasts > machine.pausedUntil
         case .killAll, .powerOffAll, .restart, .clocksBack: machines.contains(where: \.isUp)
         case .clocksLeap: machines.contains { $0.isUp && !$0.mayDistrustClock }
-        case .burst, .days, .slowReads, .slowSyncs, .busyNodes, .longLinks, .narrowLinks, .lossyLinks: true
+        case .burst, .days, .outage, .slowReads, .slowSyncs, .busyNodes, .longLinks, .narrowLinks, .lossyLinks: true
         default: false
         }
     }
@@ -133,7 +133,7 @@ extension World {
             guard !parameters.isBeyondBudget, startError == 0 else { return }
             strikes(.clocksWrongAtStart)
             for one in machines { crash(one, power: false, downFor: 100_000 + random.below(50_000)) }
-            startError = random.pick([30, 400]) * 86_400_000_000
+            startError = random.pick([3, 30, 30, 720, 9_600]) * 3_600_000_000
             heal(fault) { self.startError = 0 }
         case .diskStall:
             // Sometimes all nodes share one disk device, which stalls.
@@ -212,6 +212,13 @@ extension World {
             }
         case .garbage: sendGarbage(fault, &random)
         case .days: sleep(days: random.within(1...3))
+        case .outage:
+            // The other nodes keep running, and may have a quorum of other groups.
+            let voters = random.pick(checker.members).voters.map { self.machine($0.node) }
+            for one in random.oneIn(4) ? machines : voters.dropLast(Int(random.below(2))) {
+                crash(one, power: random.oneIn(2), downFor: fault.lasts)
+            }
+            sleep(minutes: random.pick(Self.silences))
         case .addNode: addNode(fault, &random)
         case .decommission: decommission(fault, &random)
         case .rebalance: rebalance(fault, &random)
@@ -232,9 +239,14 @@ extension World {
         }
     }
 
+    /// Lengths of outages and ages of images, in minutes. All exceed `Limits.longestSilence`, even with wrong clocks.
+    static let silences: [UInt64] = [25, 9 * 60, 30 * 60, 72 * 60]
+
+    func sleep(days: UInt64) { sleep(minutes: days * 24 * 60) }
+
     /// All machines sleep, while their clocks continue.
-    func sleep(days: UInt64) {
-        let span = days * 86_400_000_000
+    func sleep(minutes: UInt64) {
+        let span = minutes * 60_000_000
         wallStart = WallTime(wallStart.rawValue + span)
         sleptAt = now
         checker.slept(microseconds: span)

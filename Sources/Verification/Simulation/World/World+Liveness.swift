@@ -134,21 +134,17 @@ extension World {
     }
 
     private func sample(of shard: ShardID, _ majority: Majority) -> MajorityCommits.Sample {
-        func replica(on machine: Machine) -> RaftInspection? {
-            machine.engine.flatMap { (0..<$0.inspectedGroups).lazy.map($0.inspectGroup).first { $0.shard == shard } }?
-                .raft
-        }
         let index = checker.references[shard.position].committed
         let term = checker.references[shard.position][index].term
-        let leader = machines.first { replica(on: $0).map { $0.role == .leader && $0.term == term } ?? false }
-        let shortest = majority.voters.compactMap { replica(on: $0)?.lastIndex }.min() ?? index
+        let leader = machines.first { $0.raft(of: shard).map { $0.role == .leader && $0.term == term } ?? false }
+        let shortest = majority.voters.compactMap { $0.raft(of: shard)?.lastIndex }.min() ?? index
         let places = checker.members[shard.position].voters.map { machine($0.node).position }
         let ways = places.flatMap { from in places.map { network[from, $0] } }
         let movesReplicas = map.wanted(shard) != mapAtRest?.wanted(shard)
         // A leader gives way if clients keep asking its followers for it (`ClientReach`).
         let hasNearClients = clientRoundTrip.map { $0 < 2_000_000 } ?? false
         return MajorityCommits.Sample(
-            pace: majority.pace, committed: (index, term), isIdle: leader.flatMap(replica)?.lastIndex == index,
+            pace: majority.pace, committed: (index, term), isIdle: leader?.raft(of: shard)?.lastIndex == index,
             catchesUpAt: majority.bandwidth != nil && shortest < index ? shortest : nil,
             leader: leader?.node, preferred: map.wanted(shard).first, mayMove: movesReplicas || !hasNearClients,
             hasSlowClient: (machines.count..<network.ends).contains { client in

@@ -14,6 +14,7 @@ struct Disaster {
     /// Whether they add `--backup`. Meanwhile the backup's process is stopped.
     var usesBackup = false
     var commands: [SimulatedRecovery] = []
+    /// When the next command begins; `.max` = the operators have not noticed the loss yet.
     var startsAt: UInt64 = 0
     /// How the last command has ended, for reports.
     var lastEnd = "has not ended yet"
@@ -23,8 +24,7 @@ struct Disaster {
     var recoveries = RecoveryRecord()
     /// Whether this world is the rehearsal of another one.
     var isRehearsal = false
-    /// The epoch of the old images on which the nodes run, until the disaster recovery. The operators keep these nodes
-    /// apart.
+    /// The epoch of the old images on which the nodes run, until the disaster recovery.
     var imageEpoch: Epoch?
     var random: SeededRandom
 }
@@ -122,24 +122,36 @@ extension World {
         if !isComplete, violation == nil { fail("Liveness", "without faults, the backup catches up", problem) }
     }
 
-    /// All nodes get images of their disks that were made at one moment.
+    /// All nodes get images of their disks that were made at one moment, minutes or days ago. They reach each other, and
+    /// the operators do nothing until their witness objects.
     func copyBack(_ fault: PlannedFault) {
         guard !disaster.isOpen, living.allSatisfy(isHealthyVoter), hasAllVoters, parameters.replicas > 1 else { return }
         let epoch = disaster.recorded
+        let moment = checker.moment
         let images = machines.map { (disk: $0.disk.image(), replica: $0.replica) }
-        heal(fault) { [unowned self] in
-            guard !isHealing, !disaster.isOpen, disaster.recorded == epoch,
+        heal(fault, after: fault.lasts + 500_000) { [unowned self] in
+            guard !isHealing, !disaster.isOpen, disaster.recorded == epoch, moment.isKnownAsPast(by: witness),
                 machines.allSatisfy({ $0.unmounted == nil && !$0.isDeadForEver })
             else { return }
             strikes(.copiedBack)
+            unnoticedImage = nil
             for (one, image) in zip(machines, images) where one.isInstalled {
                 wipe(one, downFor: 100_000)
                 (one.disk, one.replica) = image
                 if let replica = image.replica { checker.copiedBack(replica, image.disk) }
             }
-            trace.add(.fault, at: now, node: 0, 0, "all nodes are copied back")
+            checker.goBack(to: moment)
+            var random = SeededRandom(seed: fault.seed)
+            let age = random.pick(Self.silences)
+            sleep(minutes: age)
+            trace.add(.fault, at: now, node: 0, 0, "all nodes are copied back by \(age) minutes")
             disaster.imageEpoch = epoch
             callOperators(isForced: true)
+            disaster.startsAt = .max
+            guard random.oneIn(3) else { return }
+            var wrongClocks = fault
+            wrongClocks.kind = .clocksWrongAtStart
+            carryOut(wrongClocks, on: machines[fault.node], &random)
         }
     }
 
@@ -257,7 +269,7 @@ extension World {
         func isUnknown(_ disk: ReplicaID) -> Bool {
             !survivors.contains(disk) && disk.incarnation >= plan.map.incarnation(of: disk.node)
         }
-        if plan.sources.contains(where: \.shard.isDirectory) {
+        if plan.sources.contains(where: \.shard.isDirectory) || disaster.imageEpoch != nil {
             incarnations.removeAll(where: isUnknown)
             checker.former.removeAll { isUnknown($0.replica) }
         }
@@ -271,6 +283,8 @@ extension World {
         disaster.wantsRecovery = false
         disaster.isForced = false
         disaster.usesBackup = false
+        // Replies that were under way at the loss have taught the clients more of it.
+        if disaster.imageEpoch != nil { historyHasGoneBack() }
         disaster.imageEpoch = nil
         disaster.startsAt = now
         clients.last?.agent?.wake()

@@ -38,10 +38,7 @@ extension World {
         let called = machines[link.first].node
         // A handshake that is still under way ends here, also one of the node's last process.
         links[index].attempt += 1
-        // Old images must not form a quorum before they have entered the next epoch.
-        let isKeptApart = caller.map.epoch == disaster.imageEpoch
-        if isKeptApart || caller.isConnected(to: called) || caller.isDropped || caller.map.topology.node(called) == nil
-        {
+        if caller.isConnected(to: called) || caller.isDropped || caller.map.topology.node(called) == nil {
             links[index].failures = 0
             return redial(index, after: 500_000)
         }

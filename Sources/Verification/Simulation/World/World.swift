@@ -1,5 +1,6 @@
 import SuanpanClearingModel
 import SuanpanEngine
+import SuanpanWire
 
 /// Simulates a whole cluster with its clients, network, disks and clocks. It runs in one thread, on simulated time, and
 /// draws all random values from one seed.
@@ -38,6 +39,8 @@ package final class World {
     var mapEditor: SimulatedMapEditor
     var cutOffs: SimulatedCutOffs
     var disaster: Disaster
+    /// What the operators remember of the logs.
+    var witness: Witness
     let backup: SimulatedBackup?
     /// Each kind of randomness has its own source, so that leaving out a fault changes little else.
     var networkRandom: SeededRandom
@@ -45,7 +48,7 @@ package final class World {
     var faultRandom: SeededRandom
     /// The correct wall-clock time at the start of the run.
     var wallStart: WallTime
-    /// When all machines last slept for days.
+    /// When all machines last slept.
     var sleptAt: UInt64?
     /// A node that runs on an old image of its disk, and may not know it yet.
     var unnoticedImage: Machine?
@@ -133,6 +136,7 @@ package final class World {
         editors = SimulatedEditors(random: draws.stream("editors"))
         cutOffs = SimulatedCutOffs(parameters: parameters, seed: draws.hash("cut-offs"))
         disaster = Disaster(random: draws.stream("disaster"))
+        witness = Witness(cluster: topology.cluster)
         backup = parameters.hasBackup ? SimulatedBackup(seed: draws.hash("backup")) : nil
         mapEditor = SimulatedMapEditor(topology, parameters)
         for second in all.indices {
