@@ -106,6 +106,41 @@ struct ScenarioTests {
         #expect(checks("TimeoutsRun", story) > 500 && !story.lines(.clockAheadOfLog).isEmpty)
     }
 
+    @Test("a damaged last write loses nothing while the intact replica is away (protocol-aware recovery)")
+    func damagedLastWrite() {
+        let story = run((0..<4).map { Fault(kind: .lastWrite, at: 1 + 5 * Double($0), lasts: 1, seed: UInt64($0)) })
+        expectValid(story)
+        #expect(!story.lines(.damagedRecords).isEmpty)
+    }
+
+    @Test("nodes that all start from old images decide nothing until a recovery", arguments: UInt64(1)...3)
+    func oldImages(seed: UInt64) {
+        let story = run([Fault(kind: .copiedBack, at: 3, lasts: 1, seed: seed)], seconds: 12)
+        expectValid(story)
+        #expect(checks("OldImagesWait", story) > 0 && !story.lines("the witness knows more").isEmpty)
+        #expect(!story.lines(.epochBegins).isEmpty)
+    }
+
+    @Test("a leader with a stalled disk gives way in time, although the other quorum needs seconds for a sync")
+    func stalledLeaderBesideSlowDisk() throws {
+        // One disk needs two seconds for a sync, so the limit is 23 seconds.
+        let slow = SeededRandom.seeds(1) { !$0.oneIn(3) && $0.below(5) == 4 }[0]
+        let single = SeededRandom.seeds(1) { !$0.oneIn(4) }[0]
+        var parameters = WorldParameters(seed: 1)
+        (parameters.seconds, parameters.rate) = (2, 20)
+        parameters.scenario = [
+            PlannedFault(number: 0, kind: .slowSyncs, at: 0, lasts: 100_000_000, node: 2, seed: slow),
+            PlannedFault(number: 1, kind: .diskStall, at: 4_000_000, lasts: 100_000_000, node: 0, seed: single),
+        ]
+        for place in 0..<2 { parameters.scenario?[place].isOfLastingPhase = true }
+        let story = Story(World(parameters: parameters))
+        #expect(story.result.violation == nil)
+        let limit = try #require(times(.diskStall, story).first).at + 23_000_000
+        let transfers = story.lines(.leadershipTransfer, node: 1).filter { $0.text.hasSuffix("for a disk") }
+        let late = story.lines("shard_ready ").filter { (limit..<limit + 5_000_000).contains($0.at) }
+        #expect(transfers.contains { transfer in transfer.at < limit && late.contains { $0.shard == transfer.shard } })
+    }
+
     @Test("a crash at saturation leaves index and ledger alike (etcd 13766)")
     func crashAtSaturation() {
         // Disks a hundred times as slow: clients have under way whatever they may.
