@@ -49,6 +49,7 @@ extension Checker {
         members = moment.members
         proposedMemberships = moment.proposedMemberships
         electionSafety.leaders = moment.leaders
+        timeoutsRun.forgetTerms()
         goBack(to: shards.map { ($0, moment.committed[$0.position]) })
     }
 }

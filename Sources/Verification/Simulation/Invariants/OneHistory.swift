@@ -128,7 +128,8 @@ extension Checker {
             return identifiersStay.forget(after: shared)
         }
         reports.cut(shard) { replay.report(of: shard, window: $0) != nil }
-        realTimeOrder.forget(after: shared, of: shard, topology.slots)
+        // A position names the last entry with data, and the kept log may end with others.
+        realTimeOrder.forget(after: commits.last { $0.shard == shard }?.index ?? .zero, of: shard, topology.slots)
         hasGoneBack?()
     }
 

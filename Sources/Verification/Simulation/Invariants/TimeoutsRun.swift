@@ -37,6 +37,9 @@ struct TimeoutsRun: Invariant {
         if firstSent[id] == nil { firstSent[id] = seconds(now) }
     }
 
+    /// The entries that follow may be older than those before.
+    mutating func forgetTerms() { tracks = [:] }
+
     /// - Parameter ids: of records in the entry.
     mutating func committed(
         _ header: EntryHeader, ids: [TransactionID], shard: ShardID, term: Term, at now: MonotonicTime
