@@ -8,6 +8,7 @@ A question is JSON, so that a fixture can record it:
     codes     the exit codes that count as 0
     stopped   it is asked before the cluster starts
     omit      keys whose values are not recorded, because they are text for people, or differ at each start
+    sets      keys whose lists have no order
 """
 
 import csv
@@ -41,6 +42,15 @@ def without(keys, value):
     return [without(keys, item) for item in value] if isinstance(value, list) else value
 
 
+def with_sorted(keys, value):
+    if isinstance(value, dict):
+        return {
+            key: sorted(inner, key=str) if key in keys and isinstance(inner, list) else with_sorted(keys, inner)
+            for key, inner in value.items()
+        }
+    return [with_sorted(keys, item) for item in value] if isinstance(value, list) else value
+
+
 def title(question):
     return " ".join(question["command"]) if "command" in question else f"{question['caller']} {question['path']}"
 
@@ -60,7 +70,7 @@ def ask(program, question):
     output = (
         {name: parse((DATA / name).read_text()) for name in question["files"]} if "files" in question else parse(text)
     )
-    return {"code": code, "output": without(question.get("omit", []), output)}
+    return {"code": code, "output": with_sorted(question.get("sets", []), without(question.get("omit", []), output))}
 
 
 def require_same(program, entries):

@@ -61,7 +61,7 @@ def workspace(facts):
         ],
         "cases": [
             command("oversight case list --all --json"),
-            command("oversight case show 2 --json"),
+            command("oversight case show 2 --json", sets=["payments"]),
             command("oversight trace --case 1 --json"),
         ],
         "journals": [
