@@ -16,6 +16,7 @@ final class CardLinkTests {
     private var now: UInt64 = 0
 
     init() throws {
+        try SQLite.makeFolder(folder)
         file = try CardFile(path: "\(folder)/link.sqlite")
         link = try CardLink(network: network, yearLimit: 10_000, book: file)
         try signOn()

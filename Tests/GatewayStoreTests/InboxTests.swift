@@ -293,7 +293,7 @@ final class InboxTests: Sendable {
     @Test func aRemovedWorkspaceIsNotMadeAgain() async throws {
         let workspace = "\(folder.path)/workspace"
         try FileManager.default.createDirectory(atPath: workspace, withIntermediateDirectories: false)
-        let inbox = try open("workspace/gateway/inbox")
+        let inbox = try open("workspace/inbox")
         _ = try await inbox.coverage(of: [two])
         try FileManager.default.removeItem(atPath: workspace)
         await #expect(throws: StoreError.self) { try await inbox.coverage(of: [two]) }

@@ -12,14 +12,13 @@ package final class SQLite: Database {
     private var prepared: [String: OpaquePointer] = [:]
     private var hasFailed = false
 
-    /// Opens the file. It makes a missing one, which only its owner can read.
+    /// Opens the file. It makes a missing one, which only its owner can read. It makes no folder, because a process
+    /// also opens its files again while somebody removes its workspace.
     ///
     /// - Parameter setUp: idempotent statements.
     package init(path: String, setUp: [String]) throws {
         self.path = path
         let folder = URL(filePath: path).deletingLastPathComponent()
-        // Not the folder's parents: a process opens its files again after somebody has removed its workspace.
-        mkdir(folder.path, 0o700)
         // Closing a descriptor of our own would release the locks that SQLite holds on the file.
         guard mknod(path, S_IFREG | 0o600, 0) == 0 || errno == EEXIST else { throw Self.systemError(path) }
         try check(sqlite3_open_v2(path, &handle, SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX, nil))

@@ -71,6 +71,7 @@ final class TestNetwork: Sendable {
     /// - Parameter minute: when the clock starts, in minutes after the midnight of the business day.
     init(shards: Int = 2, minute: UInt64 = 12 * 60, retainedDays: Int = Limits.usualRetainedDays) throws {
         TLSContext.keepLibraryAtExit()
+        try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: false)
         store = try TestStore(folder: "\(folder)/messages")
         authority = try CertificateAuthority(name: "test", validity: Self.validity).stored
 
