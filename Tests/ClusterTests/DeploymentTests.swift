@@ -47,6 +47,11 @@ extension RealProcesses {
         for line in ["allowFaults: true", "logLevel: debug", "logFormat: json", "data: /var/lib/suanpan/node-2"] {
             #expect(lines.contains(line[...]))
         }
+        #expect(cluster.text("../systemd/suanpan-clock.service").contains("\nRemainAfterExit=true\n"))
+        for unit in ["node@", "gateway", "backup", "export"] {
+            let text = cluster.text("../systemd/suanpan-\(unit).service")
+            #expect(text.matches(of: /\n(Wants|After)=.* suanpan-clock\.service/).count == 2, "\(unit)")
+        }
         let inventory = try Yams.compose(yaml: cluster.text("../ansible/inventory.yml"))?["all"]
         let host = inventory?["children"]?["nodes"]?["hosts"]?["node-2"]
         #expect(host?["ansible_host"]?.string == "198.51.100.2" && host?["suanpan_nodes"]?[0]?.int == 2)
