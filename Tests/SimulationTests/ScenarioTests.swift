@@ -124,8 +124,8 @@ struct ScenarioTests {
     @Test("a leader with a stalled disk gives way in time, although the other quorum needs seconds for a sync")
     func stalledLeaderBesideSlowDisk() throws {
         // One disk needs two seconds for a sync, so the limit is 23 seconds.
-        let slow = SeededRandom.seeds(1) { !$0.oneIn(3) && $0.below(5) == 4 }[0]
-        let single = SeededRandom.seeds(1) { !$0.oneIn(4) }[0]
+        let slow = SeededRandom.seeds(1) { $0.below(3) != 0 && $0.below(5) == 4 }[0]
+        let single = SeededRandom.seeds(1) { $0.below(4) != 0 }[0]
         var parameters = WorldParameters(seed: 1)
         (parameters.seconds, parameters.rate) = (2, 20)
         parameters.scenario = [

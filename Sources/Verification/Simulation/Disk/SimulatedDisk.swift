@@ -316,11 +316,14 @@ final class SimulatedDisk: DiskView {
         return "\(kind) in \(name) at \(offset)"
     }
 
-    /// Damages a file where it first has these bytes.
-    func flipBit(inFirst bytes: [UInt8], of name: FileName) {
-        files[name]?.damage { contents in
-            if let at = contents.indices.first(where: { contents[$0...].starts(with: bytes) }) { contents[at] ^= 1 }
-        }
+    /// Damages a file where it first has these bytes: flips a bit, or turns the sector into zeros.
+    func damage(first bytes: [UInt8], of name: FileName, asZeros: Bool = false) {
+        guard let file = files[name], case let contents = file.contents,
+            let at = contents.indices.first(where: { contents[$0...].starts(with: bytes) })
+        else { return }
+        guard asZeros else { return file.damage { $0[at] ^= 1 } }
+        let size = SimulatedFile.sectorSize
+        file.overwrite(with: Array(repeating: 0, count: size), at: at / size * size)
     }
 
     private var newestSegment: FileName? { names.last { if case .segment = $0 { true } else { false } } }

@@ -50,7 +50,7 @@ extension World {
         let committed = min(raft(on: survivor)!.commit, raft(on: survivor)!.durableIndex)
         for one in machines.prefix(2) { wipe(one, downFor: 100_000) }
         crash(survivor, power: false, downFor: 1_000)
-        survivor.disk.flipBit(inFirst: withUnsafeBytes(of: victim!) { Array($0) }, of: .segment(1))
+        survivor.disk.damage(first: withUnsafeBytes(of: victim!) { Array($0) }, of: .segment(1))
         noteDamage(of: survivor, .damage, "a bit flipped in a payment")
         try wait("the survivor has a hole") { raft(on: survivor)?.hole != nil }
         let expected = backup == nil ? raft(on: survivor)!.hole!.previous : committed

@@ -295,8 +295,9 @@ extension World {
         try waitForDecisions(100)
         crash(victim, power: false, downFor: 1_000)
         // The directory is idle, so the repair will be its last log record.
-        victim.disk.flipBit(inFirst: Array("Shop ".utf8), of: .segment(1))
-        noteDamage(of: victim, .damage, "a bit flipped in the name of a merchant")
+        // Only the later write batches show that zeros are no torn write.
+        victim.disk.damage(first: Array("Shop ".utf8), of: .segment(1), asZeros: true)
+        noteDamage(of: victim, .damage, "zeros in the sector with the name of a merchant")
         try wait("the entry is repaired") { victim.engine?.metrics.repairedEntries ?? 0 > 0 && isHealthyVoter(victim) }
         // In half of the worlds a new segment begins meanwhile.
         try waitForDecisions(parameters.draws.pick("decisions after the repair", [10, 500]))
