@@ -26,6 +26,10 @@ package enum WorldScript: String, CaseIterable, Sendable {
     case onlyLogIsEmptied
     /// The leader dies, and the only other replica with its last entries starts on an old image of its disk.
     case oldImageMeetsLaggard
+    /// The only node of a cluster loses its power under large writes, and crashes again soon after its starts.
+    case loneNodeTearsWrites
+    /// The only replica of a shard is down for hours, while the directory works. Nobody confirms the date.
+    case shardReturnsBesideDirectory
     /// One backup is restored twice: in a rehearsal, and after a disaster. A disk of the rehearsal meets the backup's
     /// process, the real restore, and the restored nodes.
     case rehearsalLeavesDisk
@@ -69,6 +73,13 @@ extension WorldParameters {
             replicas = 1
             segmentBytes = 8 << 20
             checkpointBytes = 8 << 20
+        case .loneNodeTearsWrites:
+            nodes = 1
+            replicas = 1
+            rate = 400
+        case .shardReturnsBesideDirectory:
+            shards = 2
+            replicas = 1
         case .staleLeaderReturns, .oldImageMeetsLaggard: break
         case .moveWithinMachine:
             spares = 2

@@ -33,6 +33,8 @@ extension World {
             case .onlyCheckpointsRemain: try eraseLogOfLeader()
             case .onlyLogIsEmptied: try emptyOnlySegment()
             case .oldImageMeetsLaggard: try copyBackBesideLaggard()
+            case .loneNodeTearsWrites: try tearWrites()
+            case .shardReturnsBesideDirectory: try stopShardForHours()
             case .rehearsalLeavesDisk: try restoreTwice()
             case .leaderLosesRuns: try eraseRunsOfLeader()
             case .replicaWithoutRunsLeads: try electReplicaWithoutRuns()
@@ -64,8 +66,7 @@ extension World {
 
     /// The node's replica of the shard; `nil` if it does not run.
     func raft(on machine: Machine, of shard: ShardID = ShardID(1)) -> RaftInspection? {
-        guard let engine = machine.engine, engine.isRunning else { return nil }
-        return (0..<engine.inspectedGroups).lazy.map(engine.inspectGroup).first { $0.shard == shard }?.raft
+        machine.engine?.isRunning == true ? machine.raft(of: shard) : nil
     }
 
     /// Blocks both directions, until `reconnect` or the liveness phase.
@@ -308,6 +309,23 @@ extension World {
         if case let last = raft(on: victim, of: .directory)!.lastIndex, last < durable {
             checker.report(KeptOverRestarts.self, "the repaired log ended at \(durable), and now at \(last)")
         }
+    }
+
+    private func tearWrites() throws(MissedEvent) {
+        for number in 0..<8 {
+            begin(PlannedFault(number: number, kind: .tornWrite, at: 0, lasts: 0, node: 0, seed: faultRandom.next()))
+            _ = run(until: now + 1_500_000)
+        }
+        try wait("the power has failed under a large write") { injected[.tornWrite] != nil }
+    }
+
+    private func stopShardForHours() throws(MissedEvent) {
+        let directory = map.wanted(.directory)
+        let shard = topology.placements.first { $0.nodes != directory }!.shard
+        crash(machine(map.wanted(shard)[0]), power: true, downFor: 1_000_000)
+        sleep(minutes: 9 * 60)
+        let next = checker.replay.nextOrdinal(of: shard).rawValue
+        try wait("the shard decides again") { checker.replay.nextOrdinal(of: shard).rawValue > next + 100 }
     }
 
     private func copyBackBesideLaggard() throws(MissedEvent) {
