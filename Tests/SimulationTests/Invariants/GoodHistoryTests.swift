@@ -13,7 +13,7 @@ struct GoodHistoryTests {
         "ServedDuringFaults", "MajorityCommits", "ShortQueues", "NotifiedPayments", "EqualReports", "NetPositions",
         "ClosedWindows", "PrefundedOnly", "SettledOnce", "MoneyAtCentralBank", "OnlyPartiesLearn", "IdentifiersStay",
         "BlocksHold", "EqualSortedRuns", "KeptEntries", "OneHistory", "RecoveryMakesNoMoney", "NoLostUpdate",
-        "SuccessorCanWin", "RecalledByPayer", "RefundsWithinPayment", "PaidOnce", "BillPaidOnce",
+        "SuccessorCanWin", "OldImagesWait", "RecalledByPayer", "RefundsWithinPayment", "PaidOnce", "BillPaidOnce",
     ]
 
     private func expectValid(
