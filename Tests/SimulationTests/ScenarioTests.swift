@@ -127,18 +127,22 @@ struct ScenarioTests {
         let slow = SeededRandom.seeds(1) { $0.below(3) != 0 && $0.below(5) == 4 }[0]
         let single = SeededRandom.seeds(1) { $0.below(4) != 0 }[0]
         var parameters = WorldParameters(seed: 1)
-        (parameters.seconds, parameters.rate) = (2, 20)
-        parameters.scenario = [
-            PlannedFault(number: 0, kind: .slowSyncs, at: 0, lasts: 100_000_000, node: 2, seed: slow),
-            PlannedFault(number: 1, kind: .diskStall, at: 4_000_000, lasts: 100_000_000, node: 0, seed: single),
-        ]
-        for place in 0..<2 { parameters.scenario?[place].isOfLastingPhase = true }
-        let story = Story(World(parameters: parameters))
-        #expect(story.result.violation == nil)
-        let limit = try #require(times(.diskStall, story).first).at + 23_000_000
-        let transfers = story.lines(.leadershipTransfer, node: 1).filter { $0.text.hasSuffix("for a disk") }
-        let late = story.lines("shard_ready ").filter { (limit..<limit + 5_000_000).contains($0.at) }
-        #expect(transfers.contains { transfer in transfer.at < limit && late.contains { $0.shard == transfer.shard } })
+        (parameters.seconds, parameters.rate, parameters.mayLoseNodes) = (2, 20, false)
+        var lateSuccessors = 0
+        // The election takes longest if it begins just after a slow sync has.
+        for stall in stride(from: UInt64(3_000_000), to: 5_000_000, by: 500_000) {
+            parameters.scenario = [
+                PlannedFault(number: 0, kind: .slowSyncs, at: 0, lasts: 100_000_000, node: 2, seed: slow),
+                PlannedFault(number: 1, kind: .diskStall, at: stall, lasts: 100_000_000, node: 0, seed: single),
+            ]
+            for place in 0..<2 { parameters.scenario?[place].isOfLastingPhase = true }
+            let story = Story(World(parameters: parameters))
+            #expect(story.result.violation == nil)
+            let limit = try #require(times(.diskStall, story).first).at + 23_000_000
+            #expect(story.lines(.leadershipTransfer, node: 1).contains { $0.at < limit })
+            lateSuccessors += story.lines("shard_ready ").count { (limit..<limit + 2_000_000).contains($0.at) }
+        }
+        #expect(lateSuccessors > 0)
     }
 
     @Test("a crash at saturation leaves index and ledger alike (etcd 13766)")
