@@ -86,7 +86,7 @@ struct ClusterUp: AsyncParsableCommand {
                 guard !Task.isCancelled else { throw Abandoned() }
                 isStarted.store(true, ordering: .relaxed)
                 if !detach { Terminal.note("running in the foreground; Ctrl-C stops the cluster") }
-                if !output.json, exitCode == ExitStatus.ok { Terminal.out(try nextCommands()) }
+                if !output.json, exitCode == ExitStatus.ok { Terminal.out(try await nextCommands()) }
                 if detach {
                     Daemon.detach(exitCode: Terminal.exitCode(exitCode), log: workspace.logFile(of: "supervisor"))
                 }
@@ -171,7 +171,7 @@ struct ClusterUp: AsyncParsableCommand {
     }
 
     /// Ends with the command that submits a payment. Each line works as printed, also if the program is not in PATH.
-    private func nextCommands() throws -> String {
+    private func nextCommands() async throws -> String {
         let dir = workspace.explicitPath == nil ? "" : workspace.dirOption
         func line(_ command: String) -> String { "  \(CommandLine.arguments[0].shellWord) \(command)\(dir)" }
         var useful = (page.console ? [] : ["console"]) + ["cluster status", "fault kill leader:1 --for 5s"]
@@ -179,7 +179,7 @@ struct ClusterUp: AsyncParsableCommand {
             useful.append("exchange pay --merchant \(ForeignParticipants.merchant) --amount 88.00")
         }
         let place = detach ? "" : ", in another terminal"
-        let curl = try SamplePayment(in: workspace).map { ["Send a payment over HTTPS\(place):", $0.curl] } ?? []
+        let curl = try await SamplePayment(in: workspace).map { ["Send a payment over HTTPS\(place):", $0.curl] } ?? []
         let last =
             try workspace.state().participants == 0
             ? ["List the participants\(place) ('participants import' adds some):", line("participants list")]

@@ -1,6 +1,8 @@
+import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanConfiguration
+import SuanpanSupervisor
 import SuanpanText
 import SuanpanWorkspace
 
@@ -12,12 +14,14 @@ struct SamplePayment {
     private let address: String
     private let curlFile: String
 
-    /// `nil` if the first gateway does not listen, or lacks these banks.
-    init?(in workspace: Workspace) throws {
+    /// `nil` if the first gateway does not listen or lacks these banks, or if their shard does not reply.
+    init?(in workspace: Workspace) async throws {
         guard let gateway = workspace.runningGateways()[1] ?? nil, let (debtor, creditor) = try workspace.gatewayBanks()
         else { return nil }
         let now = Clocks.wall()
-        let day = try workspace.topology().calendar.day(at: now)
+        let client = try workspace.admin.asRegulator(timeout: .seconds(1))
+        defer { client.close() }
+        guard let day = try? await client.payableDay(of: client.topology.slots.home(of: debtor)) else { return nil }
         self.debtor = debtor
         // After a restart, the old id would only get its old outcome.
         path = "/v1/payments/\(debtor)-\(debtor)-\(day.compactText)-order-\(now.milliseconds / 1_000 % 86_400)"
