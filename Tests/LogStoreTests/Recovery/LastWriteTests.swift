@@ -112,11 +112,11 @@ import Testing
         let log = LogHarness.fresh(seed: seed, segmentBytes: 64 << 10)
         for turn: UInt64 in 1...25 {
             let next = log.log.lastIndex(of: one).rawValue + 1
-            log.log.append([sample(next, 1, bytes: Int(random.within(100...14_000)), salt: turn)], shard: one)
+            log.log.append([sample(next, 1, bytes: 100 + Int(random.below(14_000)), salt: turn)], shard: one)
             log.log.flush(&log.ops)
-            for _ in 0..<random.within(1...3) { log.step() }
+            for _ in 0...random.below(3) { log.step() }
             log.disk.losePower(&random)
-            if random.oneIn(2) {
+            if random.below(2) == 0 {
                 log.reopen()
                 for _ in 0..<random.below(30) { log.step() }
                 log.disk.losePower(&random)
