@@ -21,7 +21,7 @@ struct LastWriteTests {
 
         // The follower's log ends with the payment's batch, as if the node had crashed right after its sync.
         let anatomy = follower.disk.anatomy()
-        let batch = anatomy.batch(of: try #require(anatomy.entry(shard, paid[0].1.index.rawValue)))
+        let batch = anatomy.batch(of: try #require(anatomy.entry(shard, paid[0].1.index)))
         follower.disk.edit(.segment(1)) { bytes in
             for at in batch.offset + batch.length..<bytes.count { bytes[at] = 0 }
         }
