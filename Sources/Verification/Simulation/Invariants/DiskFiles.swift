@@ -14,10 +14,7 @@ final class DiskFiles: DataFiles {
 
     func refresh() { names = disk.names.compactMap { if case .segment = $0 { $0.description } else { nil } } }
 
-    func contents(of name: String) -> UnsafeRawBufferPointer? {
-        guard let bytes = parsed(name).flatMap(disk.contents), bytes.count > 0 else { return nil }
-        return bytes
-    }
+    func contents(of name: String) -> UnsafeRawBufferPointer? { parsed(name).flatMap(disk.contents) }
 
     private func parsed(_ text: String) -> FileName? {
         if let last, last.text == text { return last.name }
