@@ -86,14 +86,23 @@ extension RealProcesses {
         node.signal(SIGTERM)
         _ = try node.wait()
 
-        let up = try cluster.run("cluster", "up", "--detach")
         let today = Payment(sequence: 1).id.day
+        #expect(try cluster.run("cluster", "up", "--detach", "--day", today.next.compactText).failure == .refused)
+        #expect((try? HTTP.get("/status", port: port)) == nil, "a node has started with a clock that --day denies")
+        let up = try cluster.run("cluster", "up", "--detach")
         if days > 30 {
             #expect(up.failure == .notConfirmed && up.error.contains("--day"), "\(up)")
-            #expect(try cluster.run("cluster", "up", "--detach", "--day", today.next.compactText).failure == .refused)
             try cluster.mustRun(["cluster", "up", "--detach", "--day", today.compactText])
         }
         #expect(try cluster.submit(Payment(sequence: 1)).code == 0, "\(up)")
+    }
+
+    @Test func aRunningClusterReplacesDamagedNotes() throws {
+        let cluster = try LocalCluster.up(nodes: 1, shards: 1, "--replicas", "1")
+        defer { cluster.end() }
+        try cluster.shell("echo '{' > witness.json")
+        try cluster.mustRun(["cluster", "status"])
+        try cluster.shell("grep -q ledgerTime witness.json")
     }
 
     @Test func afterAWrongDateWasConfirmedTheStatusSaysHowToPay() throws {

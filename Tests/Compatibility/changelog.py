@@ -4,11 +4,14 @@ import re
 
 
 def announcements(changelog, release):
-    """The code spans under "Breaking changes", in the sections that are newer than the release."""
+    """The code spans that open an item under "Breaking changes", in the sections that are newer than the release.
+
+    Other spans do not count, because an upgrade step names what stays.
+    """
     newer, _ = re.split(rf"^## {re.escape(release)} ", changelog, flags=re.MULTILINE)
     sections = re.findall(r"^### Breaking changes\n(.*?)(?=^##+ |\Z)", newer, re.MULTILINE | re.DOTALL)
     prose = re.sub(r"```.*?```", "", "".join(sections), flags=re.DOTALL)
-    return [" ".join(span.split()) for span in re.findall(r"`([^`]+)`", prose)]
+    return [" ".join(span.split()) for span in re.findall(r"^- `([^`]+)`", prose, re.MULTILINE)]
 
 
 def unannounced(gone, spans):

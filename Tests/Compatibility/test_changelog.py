@@ -18,6 +18,10 @@ def test_another_name_announces_nothing(span):
     assert missing(f"### Breaking changes\n\n- `{span}` is gone.") == ["suanpan pay --text"]
 
 
+def test_a_name_in_an_upgrade_step_announces_nothing():
+    assert missing("### Breaking changes\n\n- `suanpan send` is gone. Use `suanpan pay --text`.") != []
+
+
 def test_only_the_breaking_changes_of_newer_releases_count():
     entry = "- `suanpan pay --text`"
     assert missing(f"### Breaking changes\n### Added\n{entry}", f"### Breaking changes\n{entry}") != []

@@ -401,6 +401,23 @@ struct BackupTests {
         #expect(try VerifiedBackup(files).shards[1].records == 7)
     }
 
+    @Test("the backup stays a witness of old images, however many elections lengthen their logs", arguments: 0...5)
+    func witness(elections: Int) throws {
+        let (follower, disks) = (try follower(), cluster.machines.map { $0.disk.copy() })
+        try runs.fill(1)
+        run(follower)
+        for round in 0...elections {
+            for machine in cluster.machines { cluster.kill(machine.node) }
+            if round == 0 { for (machine, disk) in zip(cluster.machines, disks) { machine.disk = disk } }
+            cluster.jump(seconds: 3_600)
+            for machine in cluster.machines { cluster.start(machine.node) }
+            cluster.run(milliseconds: 3_000)
+        }
+        run(follower)
+        let shards = cluster.topology.placements.map(\.shard)
+        #expect(cluster.machines.contains { machine in shards.contains { machine.engine?.isBehindBackup($0) == true } })
+    }
+
     @Test("a cluster that was copied back is refused until it has begun an epoch")
     func copiedBack() throws {
         let (follower, disks) = (try follower(), cluster.machines.map { $0.disk.copy() })

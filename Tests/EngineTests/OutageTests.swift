@@ -116,6 +116,19 @@ struct OutageTests {
         #expect(try scenario.pay(1...5).allSatisfy { $0.1.outcome == .accepted })
     }
 
+    @Test("or far behind it, hides the age of an old image", arguments: [(30, true), (900, false)])
+    func logInTheFuture(seconds: Int64, isSupervised: Bool) throws {
+        restartAll {
+            cluster.secondsAhead = -seconds
+            let start = isSupervised ? WallTime(cluster.wall.rawValue - UInt64(seconds) * 1_000_000) : .zero
+            cluster.configure = { $0.comparedAfter = start }
+        }
+        #expect(scenario.refusal(scenario.payment(6, from: 0, to: 1)) == .dateNotConfirmed)
+        confirm(scenario.day)
+        restartOneByOne()
+        #expect(!cluster.blockers.contains(.clockAheadOfLog))
+    }
+
     @Test("waits after any outage if a supervisor is going to compare the logs")
     func comparison() throws {
         restartAll {

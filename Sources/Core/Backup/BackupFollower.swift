@@ -174,8 +174,11 @@ package final class BackupFollower {
         guard let map, let place else { return [] }
         let due = map.topology.nodes.filter { node in !reported.contains { $0.node == node.id } }
         reported += due.map { (node: $0.id, lane: Lane.asked) }
+        let contradicted = living.first { if case .copiedBack = $0.problem { true } else { false } }?.history.end
         return due.map { node in
-            var request = BackupRequest(to: node.id, shard: .directory, mapNumber: map.number, part: .base)
+            var request = BackupRequest(
+                to: node.id, shard: contradicted?.shard ?? .directory, mapNumber: map.number, part: .base)
+            request.contradictedEnd = contradicted?.ledgerTime
             request.report = BackupReport(place: place, epoch: map.lineage.newest, age: age(now: now))
             return Call(request: request, node: node, sentAt: now)
         }

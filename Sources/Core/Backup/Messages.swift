@@ -159,6 +159,13 @@ package struct BackupRequest: Request, Hashable {
         self.part = part
     }
 
+    /// With a report: the ledger time at which the backup of `shard` ends, if the nodes contradict that history. It
+    /// takes the place of `part`, which release 0.1.0 ignores beside a report.
+    package var contradictedEnd: WallTime? {
+        get { if report != nil, case .entries(let end) = part { WallTime(end.rawValue) } else { nil } }
+        set { part = newValue.map { .entries(after: LogIndex($0.rawValue)) } ?? .base }
+    }
+
     package var senders: Senders { .backups }
     package func target(_ slots: SlotMap) -> RequestTarget { .node(node) }
 

@@ -32,8 +32,9 @@ extension Admin {
                 do: "bring the newest disks back; or, to give those entries up: suanpan admin recover --copied-back")
             status.blockers = [ClusterStatus.Blocked(shards: shards, blocker)] + (status.blockers ?? [])
         }
+        let areConfirmed = logs.count == status.groups.count && status.awaitingDate.isEmpty
         // A workspace that cannot be written is no reason to withhold the status.
-        try? workspace.note(logs, of: topology.cluster)
+        try? workspace.note(logs, of: topology.cluster, areConfirmed: areConfirmed)
         return status
     }
 

@@ -402,17 +402,25 @@ import Testing
         let lost = anatomy.batch(of: try #require(anatomy.entry(one, 11)))
         let survivor = anatomy.batch(of: try #require(anatomy.entry(one, 12)))
         #expect(survivor.synced <= 1 << 32 + UInt64(lost.offset))
+        let survivorBytes = harness.disk.bytes(.segment(1))[survivor.offset..<survivor.offset + survivor.length]
+        func leaveSurvivorAsFirstRelease() {
+            harness.disk.overwrite(.segment(1), at: survivor.offset, with: survivorBytes)
+            harness.disk.markAsFirstRelease()
+        }
         harness.disk.overwrite(.segment(1), at: lost.offset, with: repeatElement(0, count: lost.length))
         let recovered = try shard(one, harness.recover())
         #expect(recovered.raft.lastIndex == LogIndex(10))
         #expect(recovered.raft.fence.isEmpty)
+        #expect(!harness.disk.anatomy().batches.contains { $0.offset == survivor.offset }, "the start zeroes it")
         // The new generation's first batch has the size of the lost one: the survivor stands right behind it.
+        leaveSurvivorAsFirstRelease()
         let now = harness.disk.anatomy()
         #expect(now.batches.contains { $0.offset == survivor.offset })
         let again = try shard(one, harness.recover())
         #expect(again.raft.lastIndex == LogIndex(10))
         #expect(again.raft.fence.isEmpty)
         // Nor when the new generation's batch is damaged too.
+        leaveSurvivorAsFirstRelease()
         harness.disk.flip(.segment(1), at: lost.offset + 8)
         let third = try shard(one, harness.recover())
         #expect(third.raft.lastIndex == LogIndex(10))

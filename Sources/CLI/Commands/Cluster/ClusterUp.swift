@@ -2,6 +2,7 @@ import ArgumentParser
 import ServiceLifecycle
 import SuanpanAdmin
 import SuanpanClearingModel
+import SuanpanClient
 import SuanpanCommandSupport
 import SuanpanFiles
 import SuanpanSupervisor
@@ -77,6 +78,7 @@ struct ClusterUp: AsyncParsableCommand {
         if host != nil, try new == nil ? workspace.state().gateways.isEmpty : cluster.gateways == 0 {
             throw Failure.noGateways
         }
+        try requireTypedDay(in: new?.topology() ?? workspace.topology())
         let isStarted = Atomic(false)
         do {
             try await Supervisor.run(
@@ -103,6 +105,14 @@ struct ClusterUp: AsyncParsableCommand {
             guard let running = try workspace.supervision() else { throw failure }
             try await join(running, host: host)
         }
+    }
+
+    /// No node may start before this check, because the supervisor confirms the date of the clock by itself.
+    private func requireTypedDay(in topology: @autoclosure () throws -> ClusterTopology) throws {
+        guard let day, case let today = try topology().calendar.day(at: Clocks.wall()), today != day else { return }
+        throw Failure(
+            .refused,
+            "this machine's clock shows \(today.compactText), not \(day.compactText): set the clock, or correct --day")
     }
 
     /// Waits until the cluster of another supervisor is ready, and prints its status.

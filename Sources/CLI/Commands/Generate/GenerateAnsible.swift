@@ -25,6 +25,8 @@ struct GenerateAnsible: ParsableCommand {
                 file: options.file, problem: "the nodes have loopback addresses",
                 remedy: "create the cluster with --topology, from a file with the addresses of your machines")
         }
+        // The playbook reads `cluster.json` itself, and no supervisor ever migrates the workspace of a deployment.
+        try workspace.migrateState()
         let machines = Dictionary(grouping: topology.nodes, by: \.machineName).values.sorted { $0[0].id < $1[0].id }
             .map { nodes in
                 [

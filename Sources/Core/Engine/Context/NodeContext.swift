@@ -108,6 +108,14 @@ final class NodeContext {
     func isSilent(_ ledgerTime: WallTime) -> Bool {
         if isClusterLive { return clock.isAhead(of: ledgerTime, by: Limits.longestOutage) }
         return clock.isAhead(of: ledgerTime, by: longestSilence) || awaitsComparison(ledgerTime)
+            || endsInFuture(ledgerTime)
+    }
+
+    /// Such a log hides its age, so it may be an old image too. A supervisor compares every log that is ahead by more
+    /// than the clocks differ.
+    private func endsInFuture(_ ledgerTime: WallTime) -> Bool {
+        let tolerance = configuration.comparedAfter == .zero ? Limits.longestSilence : Limits.clockTolerance
+        return ledgerTime.rawValue > wall.rawValue + tolerance
     }
 
     /// With a clock before `comparedAfter`, no entry could end the wait.

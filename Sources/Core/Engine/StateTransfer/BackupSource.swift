@@ -33,17 +33,22 @@ final class BackupSource: NodePart {
         guard phase == .running, waiting.count < Self.maximumWaiting else {
             return replicas.refuse(address, shard: .directory, phase == .running ? .overloaded : .unavailable)
         }
+        compareLog(with: request)
         if let report = request.report {
             hear(report)
             return links.send(BackupReply(context.map), to: address)
         }
-        if case .entries(let index) = request.part, let group = replicas.groups[request.shard], group.isReady,
-            group.awaitsDate(in: context), request.mapNumber >= context.map.number
-        {
-            group.isBehindBackup = index > group.applied || ClusterMap.epoch(of: request.mapNumber) > context.map.epoch
-        }
         waiting.append((request, address))
         serveWaiting()
+    }
+
+    /// Lets the backup be a witness for a leader that awaits the date. The index tells at once, but elections raise it.
+    private func compareLog(with request: BackupRequest) {
+        guard let group = replicas.groups[request.shard], group.isReady, group.awaitsDate(in: context),
+            request.mapNumber >= context.map.number, case .entries(let index) = request.part
+        else { return }
+        let knowsMore = request.contradictedEnd.map { $0 > group.lastLedgerTime } ?? (index > group.applied)
+        if knowsMore || ClusterMap.epoch(of: request.mapNumber) > context.map.epoch { group.isBehindBackup = true }
     }
 
     private var age: MonotonicTime.Span? { heard.flatMap { heard in heard.report.age.map { $0 + (now - heard.at) } } }

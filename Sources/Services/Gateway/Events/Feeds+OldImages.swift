@@ -15,7 +15,8 @@ import SuanpanWire
 extension Feeds {
     static let haltReason =
         "the cluster lacks payments that this gateway has seen, so its nodes may run on old disk images. Bring the "
-        + "right disks back, or run 'suanpan admin recover --copied-back'"
+        + "right disks back, or run 'suanpan admin recover --copied-back'. If they are back and this stays, stop the "
+        + "gateway, and move its inbox-N.sqlite files away"
 
     /// Runs until the task is cancelled.
     func endHalts() async {

@@ -35,11 +35,12 @@ extension Replicas {
     func clockAheadOfLog(of group: Group) -> Blocker {
         let last = group.lastLedgerTime
         let day = context.configuration.topology.calendar.day(at: last).compactText
-        let minutes = (max(wall, last).rawValue - last.rawValue) / 60_000_000
+        let minutes = (max(wall, last).rawValue - min(wall, last).rawValue) / 60_000_000
+        let distance = minutes < 2 * 1_440 ? "\(minutes) min" : "\(minutes / 1_440) days"
         return Blocker(
             .clockAheadOfLog,
             "the clock of node \(me.node) shows \(context.today.compactText), but the log ends on \(day), "
-                + "\(minutes) min earlier",
+                + "\(distance) \(last > wall ? "later" : "earlier")",
             do: "if the time is wrong, set the clocks; if not: suanpan window calendar confirm --day YYYYMMDD")
     }
 
@@ -57,7 +58,7 @@ extension Replicas {
         return true
     }
 
-    /// Carries out `Operation.confirmDate`. The log `isStale`, so the next entry follows at once. With that entry, no
+    /// Carries out `Operation.confirmDate`. If the log `isStale`, the next entry follows at once. With that entry, no
     /// later leader needs the confirmation.
     func confirm(_ date: BusinessDay, for group: Group) -> OperateReply {
         guard context.isSilent(group.lastLedgerTime) else { return OperateReply(.done) }
@@ -67,6 +68,6 @@ extension Replicas {
                 message: "the clock of node \(me.node) shows \(context.today.compactText), not \(date.compactText)")
         }
         group.confirmedDate = date
-        return OperateReply(.started)
+        return OperateReply(context.isStale(group.lastLedgerTime) ? .started : .done)
     }
 }
