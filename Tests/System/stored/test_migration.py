@@ -27,3 +27,11 @@ def test_the_command_that_made_it_starts_and_migrates_it():
     assert new["version"] > 3
     assert (new["cluster"], new["bootstrap"], new["gateways"]) == (old["cluster"], "done", old["gatewayPorts"])
     assert new["flags"]["--cities"] == old["flags"]["--sites"]
+
+
+def test_generating_the_playbook_migrates_a_deployed_one():
+    program, _ = fixture.unpack(ARCHIVE)
+    topology = WORKSPACE / "topology.yaml"
+    topology.write_text(topology.read_text().replace("127.77.", "10.77."))
+    program.run("cluster", "generate", "ansible")
+    assert json.loads(STATE.read_text())["bootstrap"] == "done"
