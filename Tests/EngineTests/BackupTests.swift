@@ -403,7 +403,10 @@ struct BackupTests {
 
     @Test("the backup stays a witness of old images, however many elections lengthen their logs", arguments: 0...5)
     func witness(elections: Int) throws {
+        try runs.fill(1)
+        try cluster.require(cluster.isLevel)
         let (follower, disks) = (try follower(), cluster.machines.map { $0.disk.copy() })
+        follower.place = "vault:/saved"
         try runs.fill(1)
         run(follower)
         for round in 0...elections {
@@ -415,6 +418,7 @@ struct BackupTests {
         }
         run(follower)
         let shards = cluster.topology.placements.map(\.shard)
+        #expect(cluster.blockers == [.clockAheadOfLog] && follower.problem != nil)
         #expect(cluster.machines.contains { machine in shards.contains { machine.engine?.isBehindBackup($0) == true } })
     }
 

@@ -153,7 +153,7 @@ extension Replicas {
     func enterEpoch(_ group: Group) {
         group.clearing?.rules = RulesWatch()
         group.comparison.search = nil
-        group.isBehindBackup = false
+        group.backupEnd = (.zero, .zero)
         raft(of: group) { $0.enter(context.map.epoch, lostIn: context.map.lostIn(group.shard), &$1) }
     }
 

@@ -47,8 +47,8 @@ final class BackupSource: NodePart {
         guard let group = replicas.groups[request.shard], group.isReady, group.awaitsDate(in: context),
             request.mapNumber >= context.map.number, case .entries(let index) = request.part
         else { return }
-        let knowsMore = request.contradictedEnd.map { $0 > group.lastLedgerTime } ?? (index > group.applied)
-        if knowsMore || ClusterMap.epoch(of: request.mapNumber) > context.map.epoch { group.isBehindBackup = true }
+        if let end = request.contradictedEnd { return group.backupEnd.ledgerTime = end }
+        group.backupEnd.index = ClusterMap.epoch(of: request.mapNumber) > context.map.epoch ? LogIndex(.max) : index
     }
 
     private var age: MonotonicTime.Span? { heard.flatMap { heard in heard.report.age.map { $0 + (now - heard.at) } } }

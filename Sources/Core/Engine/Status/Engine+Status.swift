@@ -113,7 +113,8 @@ extension Engine {
 
     /// Whether this node leads the shard, awaits the date, and lacks entries that the backup has.
     package func isBehindBackup(_ shard: ShardID) -> Bool {
-        replicas.groups[shard].map { $0.isBehindBackup && $0.isReady && $0.awaitsDate(in: context) } ?? false
+        guard let group = replicas.groups[shard], group.isReady, group.awaitsDate(in: context) else { return false }
+        return group.backupEnd.index > group.applied || group.backupEnd.ledgerTime > group.lastLedgerTime
     }
 
     /// The time that this node would give to an entry.

@@ -77,8 +77,8 @@ final class Group {
     var checkpointDay = BusinessDay(rawValue: 0)
     /// The date that an operator has confirmed; see `awaitsDate`.
     var confirmedDate: BusinessDay?
-    /// Whether the backup has asked this leader, while it awaited the date, for what follows an entry that it lacks.
-    var isBehindBackup = false
+    /// How far the backup has this log, as far as it has said so while the group `awaitsDate`.
+    var backupEnd: (index: LogIndex, ledgerTime: WallTime) = (.zero, .zero)
 
     init(wanted: [NodeID], raft: RaftReplica, head: SnapshotHead, ledger: GroupLedger, runs: SortedRunStore) {
         shard = raft.group
