@@ -123,6 +123,8 @@ extension RealProcesses {
         try cluster.kill(.all)
         try cluster.endLog(of: 2, at: cluster.logOffset(of: payment, on: 2))
         try cluster.endLog(of: 3, at: end)
+        // With a witness of the payment, the two would decide nothing.
+        try FileManager.default.removeItem(atPath: "\(cluster.path)/witness.json")
         try cluster.mustRun(["cluster", "restart", "2,3"])
         try eventually("another payment takes its place") { try cluster.submit(Payment(sequence: 2)).code == 0 }
         try cluster.restart(.node(1))
