@@ -69,6 +69,8 @@ extension RealProcesses {
         try cluster.mustRun(["fault", "kill", "1,2"])
         try files.removeItem(atPath: data)
         try files.moveItem(atPath: data + ".image", toPath: data)
+        // With a witness of the ten payments, the two would decide nothing.
+        try files.removeItem(atPath: "\(cluster.path)/witness.json")
         try cluster.mustRun(["cluster", "restart", "2,3"])
         try pay(11...13)
 

@@ -57,6 +57,12 @@ extension RealProcesses {
         // For a node that has started 15 hours behind, the end of this fault is the morning after a suspension.
         try cluster.mustRun(["fault", "clock", "1", "--behind", "15h"])
         try cluster.restart(.node(1))
+        // Its log ends in the future. If its clock shows yesterday, the supervisor does not confirm that date.
+        try eventually("the node goes on") {
+            let status = try cluster.run("cluster", "status", "--json")
+            guard let day = status.out.firstMatch(of: /node 1 shows ([0-9]{8})/)?.1 else { return status.code == 4 }
+            return try cluster.run("window", "calendar", "confirm", "--day", "\(day)").code == 0
+        }
         try cluster.mustRun(["fault", "heal"])
         try eventually("the node ignores the jump") {
             try cluster.run("cluster", "status").out.contains("has jumped by 5")

@@ -133,7 +133,10 @@ struct ClusterUp: AsyncParsableCommand {
         // The other command may still be bootstrapping the cluster, and only one may do that.
         let isBootstrapped = try await waitUntil(for: .startTimeout) {
             let state = try workspace.state()
-            return state.bootstrap == .done && (state.isImported || state.participants == 0)
+            guard state.bootstrap == .done else { return false }
+            if state.isImported || state.participants == 0 { return true }
+            // The other command has given up before its import, if it could not confirm the date.
+            return try await !workspace.survey().awaitingDate.isEmpty
         }
         guard isBootstrapped else {
             throw Failure.timeout(waitingFor: "the first start", .startTimeout, state: "see 'suanpan cluster status'")
