@@ -97,6 +97,31 @@ struct RaftPaceTests {
         }
     }
 
+    @Test("a voter that returns during a slow election gets the request, and no second term is needed")
+    func voterReturns() {
+        let slow = SlowGroup(RaftOperationTests.busy(5))
+        slow.syncTimes = [4: .seconds(1), 5: .seconds(3_600)]
+        for node in [1, 2] as [UInt32] { slow.group.crash(replica(node)) }
+        for node in [4, 5] as [UInt32] { slow.group.act(replica(node)) { raft, _, _ in raft.defers = true } }
+        slow.run(.seconds(10)) { slow.group[3].role == .candidate }
+        slow.run(.milliseconds(100))
+        let term = slow.group[3].term
+        slow.group.restart(replica(2))
+        let isElected = slow.run(.seconds(3)) { slow.hasReadyLeader }
+        #expect(isElected && slow.group.leader == replica(3) && slow.group[3].term == term)
+    }
+
+    @Test("a transfer to a target whose disk has just stalled fails, and the leader goes on")
+    func transferToTheStalled() {
+        let slow = SlowGroup(RaftOperationTests.busy())
+        slow.syncTimes[2] = .seconds(3_600)
+        slow.group.act(replica(2)) { raft, _, _ in raft.hasStalledDisk = true }
+        #expect(slow.group.transfer(1, to: 2) == .started(replica(2)))
+        slow.run(.seconds(1))
+        #expect(slow.group.leader == replica(1) && slow.group[1].term == Term(1))
+        #expect(slow.group.propose(1, "x") != .transferring)
+    }
+
     @Test("a replica with a slow disk campaigns, if it has the newest log")
     func newestLogIsSlow() {
         let slow = SlowGroup(RaftOperationTests.busy())

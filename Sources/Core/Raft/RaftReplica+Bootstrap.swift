@@ -75,7 +75,7 @@ struct GroupBootstrap: Sendable {
 extension RaftReplica {
     /// Whether this disk has never had a term or an entry.
     private var isBlank: Bool { term == .zero && log.lastIndex == .zero }
-    private var otherVoters: [ReplicaID] { memberships.current.voters.filter { $0 != me } }
+    var otherVoters: [ReplicaID] { memberships.current.voters.filter { $0 != me } }
 
     /// The voters from which this replica must still hear before the group can start.
     package var awaitedForBootstrap: [ReplicaID] {

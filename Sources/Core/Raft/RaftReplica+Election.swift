@@ -27,6 +27,7 @@ extension RaftReplica {
     }
 
     mutating func tickElection(_ effects: inout [RaftEffect]) {
+        if role == .candidate, hasRequestedVotes { requestLostVotes(&effects) }
         guard now >= electionDeadline, now >= suspectAfter else { return }
         guard isElecting ? !awaitsSlowElection() : now >= electionDeadline + campaignDelay else { return }
         leader = nil
@@ -199,8 +200,17 @@ extension RaftReplica {
         hasRequestedVotes = true
         awaitNextStep()
         granted.append(me)
-        for voter in memberships.current.voters where voter != me { requestVote(of: voter, &effects) }
+        unreached = otherVoters.filter { !reaches($0) }
+        for voter in otherVoters { requestVote(of: voter, &effects) }
         tally(&effects)
+    }
+
+    /// Repeats the request to each voter that has come back, because a slow election outlasts a restart. A repetition
+    /// by time would put off the voters' own campaigns, which end a slow election if they are a quick quorum.
+    private mutating func requestLostVotes(_ effects: inout [RaftEffect]) {
+        let returned = unreached.filter { reaches($0) && !(granted + refused).contains($0) }
+        unreached = otherVoters.filter { !reaches($0) }
+        for voter in returned { requestVote(of: voter, &effects) }
     }
 
     private mutating func requestVote(of voter: ReplicaID, _ effects: inout [RaftEffect]) {

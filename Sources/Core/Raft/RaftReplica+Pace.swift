@@ -39,6 +39,9 @@ extension RaftReplica {
         paces.first { $0.node == replica.node } ?? PeerPace(node: replica.node)
     }
 
+    /// Whether there is a link to a replica, and that replica may vote.
+    func reaches(_ replica: ReplicaID) -> Bool { paces.contains { $0.node == replica.node && $0.mayVote } }
+
     /// How much longer than usual this replica waits for a message of another one. A full link passes about one
     /// heartbeat in each round trip, so two round trips leave a margin.
     func delay(of replica: ReplicaID) -> MonotonicTime.Span { pace(of: replica).roundTrip * 2 }

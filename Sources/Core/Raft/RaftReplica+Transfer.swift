@@ -74,8 +74,11 @@ extension RaftReplica {
     }
 
     /// The leader transfers leadership to this replica, so this replica campaigns at once, although a leader is live.
+    ///
+    /// The leader may not know yet that this disk has stalled. The new term would depose it, and the campaign would
+    /// then wait for the disk. Without a campaign the transfer times out, and the leader goes on.
     mutating func handleTimeoutNow(_ effects: inout [RaftEffect]) {
-        guard role != .leader, mayCampaign else { return }
+        guard role != .leader, mayCampaign, !hasStalledDisk else { return }
         leaderHeardAt = now
         cause = .transfer
         becomeCandidate(&effects)

@@ -40,6 +40,8 @@ package struct RaftReplica: Sendable {
     package var paces: [PeerPace] = []
     /// Age of the node's oldest write that is not synced yet.
     package var syncAge = MonotonicTime.Span.zero
+    /// Whether that write has waited far longer than the latest ones did.
+    package var hasStalledDisk = false
     /// Until this time the replica suspects no peer of failure, because their messages may still be unread.
     package var suspectAfter: MonotonicTime
 
@@ -119,6 +121,8 @@ package struct RaftReplica: Sendable {
     var refused: [ReplicaID] = []
     /// The candidate's own vote is durable, and it has requested the other votes.
     var hasRequestedVotes = false
+    /// The voters that have been out of reach since the candidate's last request to them.
+    var unreached: [ReplicaID] = []
 
     // Leader
     var followers: [FollowerProgress] = []

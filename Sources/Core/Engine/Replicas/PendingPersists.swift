@@ -23,6 +23,11 @@ struct PendingPersists {
     /// The wait that a write must expect.
     func syncTime(now: MonotonicTime) -> MonotonicTime.Span { max(age(now: now), longest.wait) }
 
+    /// Whether the oldest write makes a follower `slow`, and has waited far longer than the latest ones did.
+    func hasStalled(now: MonotonicTime) -> Bool {
+        age(now: now) * 2 >= Limits.slowSync && age(now: now) > longest.wait * Lag.factor
+    }
+
     var isEmpty: Bool { waiting.isEmpty }
 
     /// The log is durable up to `logSequence`. Notes in each group which of its writes are durable.

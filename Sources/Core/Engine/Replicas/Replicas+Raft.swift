@@ -113,11 +113,12 @@ extension Replicas {
     func tick() {
         for peer in links.peers where peer.fallsSilent(context.stall, now: now) { suspect(peer) }
         for peer in links.peers where peer.isConnected { shareRoom(of: peer) }
-        let syncAge = persists.age(now: now)
+        let (syncAge, hasStalledDisk) = (persists.age(now: now), persists.hasStalled(now: now))
         for group in groups.all {
             retryRead(of: group)
             raft(of: group) {
                 $0.syncAge = syncAge
+                $0.hasStalledDisk = hasStalledDisk
                 $0.suspectAfter = context.stall.suspectAfter
                 $0.tick(now: now, wall: wall, &$1)
             }
