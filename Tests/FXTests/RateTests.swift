@@ -116,6 +116,20 @@ import Testing
         #expect(error?.line == 3 && error?.field == field)
     }
 
+    @Test func aRestartAcceptsNoRewrittenLine() throws {
+        let path = NSTemporaryDirectory() + "/rates-\(UUID()).csv"
+        defer { for file in [path, path + ".copy"] { unlink(file) } }
+        func ratesAtStart(_ lines: String) throws -> String {
+            try (Self.header + lines).write(toFile: path, atomically: true, encoding: .utf8)
+            return RateFile(path: path, copy: path + ".copy").table(at: time(11, 0)).csv
+        }
+        let (first, both) = (Self.header + Self.nine, Self.header + Self.nine + Self.ten)
+        #expect(try ratesAtStart(Self.nine) == first)
+        #expect(try ratesAtStart(Self.nine.replacing("775", with: "7750")) == first)
+        #expect(try ratesAtStart(Self.nine + Self.ten) == both, "a line that came while no gateway ran")
+        #expect(try ratesAtStart(Self.nine) == both)
+    }
+
     @Test func aFileMayOnlyGrow() throws {
         let path = NSTemporaryDirectory() + "/rates-\(UUID()).csv"
         defer { unlink(path) }

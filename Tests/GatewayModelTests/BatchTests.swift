@@ -131,7 +131,7 @@ struct BatchTests {
         ("20261122,a,2,12X,A,1,,", .reserved, .decided, true),
         ("20261122,a,2,12X,A,1,,", .insufficientFunds, .decided, false),
         ("20261122,a,2,12X,A,2,,", .accepted, .decided, false),
-        ("20261122,a,2,13X,A,1,,", .accepted, .decided, false),
+        ("20261122,a,2,13X,A,1,,", .accepted, .decided, true),
         ("20261122,a,3,12X,A,1,,", .accepted, .decided, false),
         // Only its message is known: the day is open, not yet open, forgotten, and closed.
         ("20261124,a,2,12X,A,1,,", .unsupported, .notFound, true),
@@ -161,7 +161,7 @@ struct BatchTests {
             history[row.id.sequence] = [today: .init(decision: decision(outcome), record: row.submission.record)]
         }
         let warnings = try batch("20261124,a,2,1,A,1,").review(history, open: today...today.next).repeats
-        #expect(warnings.map(\.reason) == ["the same reference, account and amount were paid as 104-104-20261123-a~2"])
+        #expect(warnings.map(\.reason) == ["the same reference, bank and amount were paid as 104-104-20261123-a~2"])
     }
 
     @Test func aDateThatIsNotOpenNeedsAnEarlierOutcome() throws {

@@ -1,5 +1,6 @@
 import Foundation
 import SuanpanClearingModel
+import SuanpanDigests
 import Testing
 
 @MainActor
@@ -66,9 +67,10 @@ struct BatchTests {
         #expect(try upload(bank, again).status == 200)
         #expect(try paid(bank) == 1_103)
 
-        // A payment that waits for its day is known only to the store.
-        let order = #"{"amount":"100","currency":"CNY","creditor":{"participant":3002,"account":"0012early"}}"#
-        #expect(try bank.put("/v1/payments/3001-3001-\(today.next.next.compactText)-early?wait=0", order).status == 202)
+        // A payment that is on its way is known only to the store.
+        let early = "3001-3001-\(next)-early"
+        let message = #"{"id":"\#(early)","amount":"100","currency":"CNY","creditor":{"participant":3002}}"#
+        #expect(try bank.put("/v1/messages/\(early)/\(Digest(of: Array(message.utf8)))", message).status == 200)
         #expect(try upload(other, file(day, ["early"])).body.contains("whose outcome is unknown"))
 
         // Two gateways get the same rows with different dates at once.
@@ -76,8 +78,8 @@ struct BatchTests {
         let uploads = [(bank, day), (other, next)].map { caller, date in
             caller.start(.POST, "/v1/batches?wait=60", file(date, rush))
         }
-        let refused = try uploads.count { try $0.reply().body.contains("nothing was sent") }
-        #expect(refused > 0)
-        #expect(try paid(bank) == 1_103 + (2 - refused) * 500)
+        let files = try uploads.map { try $0.reply().body }
+        #expect(files.joined().ranges(of: ",accepted,accepted,").count == 500)
+        #expect(try paid(bank) == 1_103 + 500)
     }
 }

@@ -21,7 +21,9 @@ struct ObjectionTests {
         }
         let (allowed, excessive) = (order(1_000, by: side), order(1_001, by: side))
         let passed = side == "nobody" ? "200 accepted" : "202 reserved"
-        #expect(try debit("early", excessive, on: day) == passed, "the gateway knows no terms yet")
+        for unsigned in [allowed, allowed.replacing("78", with: "0")] {
+            #expect(try debit("early", unsigned, on: day) == "422 invalid", "nobody has signed it")
+        }
 
         let signing = """
             {"currency": "CNY", "maximumAmount": "1000", "validUntil": "\(day.compactText)",
@@ -39,9 +41,13 @@ struct ObjectionTests {
             #expect(try debit("1", order, on: day).hasPrefix("422"), "\(order) on \(day)")
         }
         #expect(try debit("1", allowed, on: day) == passed, "a refusal uses up no id")
-        #expect(try debit("early", excessive, on: day) == passed, "an id keeps its outcome")
         #expect(try debit("2", order(1_001, by: "debtor"), on: day) == "202 reserved", "the bank decides")
-        #expect(try network.debits(of: 20) == (side == "nobody" ? 2_001 : 0))
+
+        let end = #"{"ends": "20-3-78"}"#
+        #expect(try bank.put("/v1/agreement-ends/\(bank.id("end"))", end).status == 200)
+        #expect(try debit("3", allowed, on: day) == "409 agreementEnded")
+        #expect(try debit("1", allowed, on: day) == passed, "an id keeps its outcome")
+        #expect(try network.debits(of: 20) == (side == "nobody" ? 1_000 : 0))
     }
 
     @Test func aNewPaymentWithATestAccountMustAskABank() throws {

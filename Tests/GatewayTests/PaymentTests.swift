@@ -130,7 +130,7 @@ private struct Parties {
         #expect(try sender.get(path).summary == "404 notFound")
         for (date, summary) in [
             ("20200101", "410 expired"), (day.before(10).compactText, "410 expired"),
-            (day.next.next.compactText, "202 dayNotOpen"), ("21000101", "202 dayNotOpen"),
+            (day.next.next.compactText, "422 invalid"), ("21000101", "422 invalid"),
         ] {
             #expect(try sender.put("/v1/payments/20-3-\(date)-1", Self.order()).summary == summary)
         }

@@ -159,7 +159,7 @@ CASES = [
     Case("new-id", "payer.py", "paidTwice", "lostResponse", {RETRY: 'id += "r"; believe(order=order, id=id)'}),
     Case("429-failed", "payer.py", "believedFailed", "tooManyRequests", on_status(429, "rejected")),
     Case("bulk-429-failed", "payer.py", "believedFailed", "tooManyRequests", in_bulk(whole=429)),
-    Case("todays-date", "payer.py", "paidTwice", "newDay", {RETRY: NEXT_LINE.join([
+    Case("todays-date", "payer.py", "changedDate", "newDay", {RETRY: NEXT_LINE.join([
         'while not (today := call("GET", "caller")): pass', "caller.update(today)",
         '''id = f"{me}-{me}-{today['day']}-{order}"; believe(order=order, id=id)'''])}),
     Case("200-paid", "payer.py", "believedPaid", "rejection", on_status(200, "accepted")),

@@ -25,6 +25,7 @@ paths:
       description: Only the instructing participant of the id pays. To debit another participant, it needs a permission.
       parameters:
         - $ref: "#/components/parameters/wait"
+        - $ref: "#/components/parameters/confirmNew"
       requestBody:
         required: true
         content:
@@ -67,6 +68,7 @@ paths:
         A bank that must authorise several items gets more time for them: see `authorisationTimeout`.
       parameters:
         - $ref: "#/components/parameters/wait"
+        - $ref: "#/components/parameters/confirmNew"
       requestBody:
         required: true
         content:
@@ -199,6 +201,7 @@ paths:
       description: |
         If the id has no final outcome, it becomes `voided`, and can never be paid. **The status is `accepted` if the
         payment came first.** The sender may cancel, and so may a debtor whose funds wait for the creditor's approval.
+        An id of a day that is not open yet gets 422: the gateway has not sent it.
       parameters:
         - $ref: "#/components/parameters/id"
         - $ref: "#/components/parameters/wait"
@@ -210,6 +213,7 @@ paths:
         "404": {$ref: "#/components/responses/NotFound"}
         "409": {$ref: "#/components/responses/Conflict"}
         "410": {$ref: "#/components/responses/Expired"}
+        "422": {$ref: "#/components/responses/Refused"}
         "429": {$ref: "#/components/responses/Later"}
         "503": {$ref: "#/components/responses/Later"}
 
@@ -370,6 +374,7 @@ paths:
       parameters:
         - $ref: "#/components/parameters/id"
         - $ref: "#/components/parameters/wait"
+        - $ref: "#/components/parameters/confirmNew"
       requestBody:
         required: true
         content:
@@ -498,7 +503,7 @@ paths:
       description: |
         The gateway sends it only if its sums equal the closed report. It may have any size. If a long one fails on its
         way, the connection ends before the last chunk: fetch it again. `?format=csv` and `?format=camt.053` give the
-        same as the next two operations.
+        same as the next two operations. It gets 410 if the gateway may lack a payment, a deposit or a withdrawal.
       parameters:
         - $ref: "#/components/parameters/participant"
         - $ref: "#/components/parameters/window"
@@ -565,6 +570,7 @@ paths:
       description: See docs/reference/iso20022.md. A message has at most 4 MiB and 1,000 transactions.
       parameters:
         - $ref: "#/components/parameters/wait"
+        - $ref: "#/components/parameters/confirmNew"
       requestBody:
         required: true
         content:
@@ -950,6 +956,7 @@ paths:
         has expired. Cancel an exchange as a payment with the same id.
       parameters:
         - $ref: "#/components/parameters/wait"
+        - $ref: "#/components/parameters/confirmNew"
       requestBody:
         required: true
         content:
@@ -1094,7 +1101,7 @@ paths:
         "404": {$ref: "#/components/responses/NotFound"}
         "409":
           description: |
-            `possibleDuplicate`: the reference, account and amount of some rows were paid within 35 days under another
+            `possibleDuplicate`: the reference, creditor and amount of some rows were paid within 35 days under another
             date or attempt, or may have been. Nothing is sent. Remove these rows, or `confirm` them.
           content:
             application/problem+json:
@@ -1161,6 +1168,11 @@ components:
       in: query
       description: How many seconds to wait for a final outcome. The cluster gets at least one for its first reply.
       schema: {type: integer, minimum: 0, maximum: 60, default: 10}
+    confirmNew:
+      name: confirmNew
+      in: query
+      description: The payments are new orders, even if another date has their references, creditors and amounts.
+      schema: {type: boolean, default: false}
 
   responses:
     Final:
@@ -1223,7 +1235,8 @@ components:
         `agreementEnded`: the debit is new, and its agreement has ended. The payer can sign another one.
         `billClosed`: the bill is closed, or has expired. `codeUsed`: the payer's code has another payment id.
         `originalUnverified`: nobody here keeps the day of the original. Check it, and send `confirmUnverified`.
-        `possibleDuplicate`: this refund was sent with another date, and may be paid. Send that one again.
+        `possibleDuplicate`: this order or refund was sent with another date, and may be paid. Send that one again, or
+        `confirmNew` an order.
       content: *problem
     NotClosed:
       description: The window is not closed yet (`windowNotClosed`).
@@ -1325,8 +1338,8 @@ components:
         agreement:
           $ref: "#/components/schemas/Number"
           description: |
-            The agreement that allows this debit. Unless the debtor authorises it, a new debit gets 422 if it
-            contradicts the maximum, the last day, the currency or the account of an agreement that the gateway knows.
+            The agreement that allows this debit. Unless the debtor authorises it, a new debit gets 422 if the gateway
+            does not know the agreement, or the debit contradicts its maximum, last day, currency or account.
         resumes: {$ref: "#/components/schemas/Id", description: A failed payment. Only one payment replaces it.}
       examples:
         - {amount: "5200", currency: CNY, creditor: {participant: 2, account: "0012345678", name: 王小明}}
@@ -1892,5 +1905,5 @@ components:
         errors:
           type: array
           items: {$ref: "#/components/schemas/Remark"}
-        payment: {$ref: "#/components/schemas/Payment", description: The other payment of an `idConflict`.}
+        payment: {$ref: "#/components/schemas/Payment", description: The other payment, of `idConflict` or a duplicate.}
         next: {type: string, description: The cursor after a gap in the events.}

@@ -17,8 +17,8 @@ essential='commandsOfThePagesForNewcomers|/(RealProcesses|(Help|Command|Option|B
 failover='/FailoverTests\.swift'
 timed='\.TimedProcesses/'
 examples='/(Example|ExperimentExample|DemoTerminal)Tests\.swift'
-payments='/(Agreement|Bank|Block|Card|Code|Directory|Exchange|Export|Gateway\w+|PlantedLoad|Purchase|Settlement'
-payments+='|Subscription|Wallet)Tests\.swift'
+payments='/(Agreement|Bank|Block|Card|Code|Directory|Exchange|Export|Gateway\w+|PaidOnce|PlantedLoad|Purchase'
+payments+='|Settlement|Subscription|Wallet)Tests\.swift'
 processes() { scripts/build/swift.sh test Cluster "$@"; }
 
 run_slice() {

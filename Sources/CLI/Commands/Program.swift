@@ -29,6 +29,8 @@ package enum Program {
             let arguments = Array(CommandLine.arguments.dropFirst())
             try refuseNegativeNumbers(arguments)
             var command = try CommandNames.parse(arguments)
+            // DuckDB and Spark write payments to files of their own, and take the modes from the umask.
+            if arguments.first == OversightCommand.configuration.commandName { umask(umask(0) | 0o077) }
             if let command = command as? any AsyncParsableCommand { run(command) }
             // The node has its own threads, and blocks signals before it starts any. So it must not be a task.
             try command.run()

@@ -7,16 +7,22 @@ import Synchronization
 /// `rates.csv`, for a process that runs while rates are added. Each look costs one system call.
 package final class RateFile: Sendable {
     private let path: String
+    private let copy: String?
     private let refused: @Sendable (String) -> Void
     private let last = Mutex((stamp: [Int](), table: RateTable(), usedUntil: WallTime.zero, refusal: String?.none))
 
     /// There are no rates until the file exists and is valid.
     ///
-    /// - Parameter refused: gets the reason, once, if the file is broken or has rewritten its history. The old rates
-    ///   stay in force.
-    package init(path: String, refused: @escaping @Sendable (String) -> Void = { _ in }) {
+    /// - Parameters:
+    ///   - copy: a file that keeps the lines in force, so that a restart accepts no rewritten history either.
+    ///   - refused: gets the reason, once, if the file is broken or has rewritten its history. The old rates stay in
+    ///     force.
+    package init(path: String, copy: String? = nil, refused: @escaping @Sendable (String) -> Void = { _ in }) {
         self.path = path
+        self.copy = copy
         self.refused = refused
+        guard let copy, let table = try? RateTable(csv: Array(Data(contentsOf: URL(filePath: copy)))) else { return }
+        last.withLock { $0.table = table }
     }
 
     /// - Parameter time: the latest moment that the caller will ask about.
@@ -34,10 +40,13 @@ package final class RateFile: Sendable {
                     // Without a rate, nothing was quoted.
                     if !last.table.rates.isEmpty { try table.check(continues: last.table, usedUntil: last.usedUntil) }
                     last.table = table
+                    // On a full disk, the copy stays behind. It is still a beginning of the file.
+                    if let copy { try? Data(table.csv.utf8).write(to: URL(filePath: copy), options: .atomic) }
                     last.refusal = table.unconfirmed.map { "\(path): \($0)" }
                 } catch {
-                    last.refusal = "\(path): \(error)"
-                    if last.stamp == stamp { refused("\(path): \(error)") }
+                    let reason = "\(path): \(error)" + (copy.map { "; \($0) has the lines in force" } ?? "")
+                    last.refusal = reason
+                    if last.stamp == stamp { refused(reason) }
                 }
             }
             last.usedUntil = max(last.usedUntil, time)

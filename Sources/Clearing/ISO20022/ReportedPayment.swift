@@ -67,7 +67,9 @@ package struct ReportedPayment: Sendable {
         if let refund = record.refund {
             // The sender must not say whose money comes back.
             base.removeAll { $0.name.hasPrefix("Orgnl") || $0.name == "RtrChain" }
-            if details.fields == nil { base = [returnReason.element("RtrRsnInf")] }
+            if details.fields == nil || record.isUnverifiedRefund {
+                base = base.filter { $0.name != "RtrRsnInf" } + [returnReason.element("RtrRsnInf")]
+            }
             ledger = originalIdentification?.elements(prefix: "Orgnl") ?? []
             ledger += [
                 base.contains { $0.name == "RtrId" } ? nil : .text("RtrId", record.id.clearingReference),

@@ -97,6 +97,13 @@ extension SuanpanClient {
         return max(today, try await openDays(of: shard)?.lowerBound ?? today)
     }
 
+    /// The last business day that a shard has open, or is about to open.
+    package func lastPayableDay(of shard: ShardID, at now: WallTime) async throws(ClientError) -> BusinessDay {
+        let reply = try await send(ClusterRequest(to: .leader(shard)))
+        let open = reply.groups.first { $0.shard == shard }?.openDays
+        return max(reply.topology.calendar.lastDay(soonAfter: now), open?.upperBound ?? .none)
+    }
+
     /// Like ``payableDay(of:)``, but tomorrow once `calendar open-next` has opened it. So a test can change the day.
     ///
     /// Only for local clusters. In a deployed one, a sender that builds an id again from the day would pay twice.
@@ -215,5 +222,12 @@ extension SuanpanClient {
     /// One node's view of the cluster; `nil` = any node may reply.
     package func cluster(node: NodeID? = nil) async throws(ClientError) -> ClusterReply {
         try await send(ClusterRequest(to: node.map { .node($0) } ?? .anyNode))
+    }
+}
+
+extension ClearingCalendar {
+    /// The last business day that is open a minute from now. The minute covers the difference between two clocks.
+    package func lastDay(soonAfter now: WallTime) -> BusinessDay {
+        openDays(at: WallTime(now.rawValue + 60_000_000)).upperBound
     }
 }

@@ -9,17 +9,22 @@ public struct PaymentStatus: Hashable, Sendable {
     /// The last record with this id: the payment, the authoriser's response with the same body, or the record that has
     /// voided the id. `nil` for a creditor, unless it was paid or is the authoriser.
     public var instruction: Instruction?
+
+    package init(decision: Decision, instruction: Instruction?) {
+        self.decision = decision
+        self.instruction = instruction
+    }
 }
 
 extension SuanpanClient {
-    /// The last time that was made into an id, in microseconds.
-    private static let lastTime = Mutex<UInt64>(0)
+    private static let sequences = Mutex(SequenceSource())
 
     /// Makes an id for a new payment, on the present business day. Store it before you pay, so that you can retry
     /// after a crash.
     ///
-    /// The sequence comes from the clock, and is unique in this process. It costs a request. A busy system, or one with
-    /// several processes, makes its own ids with `TransactionID(debtor:instructing:day:sequence:)`.
+    /// The sequence comes from the clock, and from a random number of this process. Two processes can make the same id
+    /// only if they have drawn the same number, which has a chance of one in a million. The call costs a request. A
+    /// busy system makes its own ids with `TransactionID(debtor:instructing:day:sequence:)`.
     ///
     /// - Parameters:
     ///   - debtor: the participant that pays.
@@ -27,11 +32,10 @@ extension SuanpanClient {
     /// - Throws: ``ClientError`` if the debtor's shard does not say which day is open. Nothing was paid.
     public func newID(debtor: ParticipantID, instructing: ParticipantID) async throws(ClientError) -> TransactionID {
         let day = try await payableDay(of: topology.slots.home(of: debtor))
-        let time = Self.lastTime.withLock { last in
-            last = max(last + 1, Clocks.wall().rawValue)
-            return last
+        let sequence = Self.sequences.withLock {
+            $0.next(now: Clocks.wall(), dayStart: topology.calendar.start(of: day))
         }
-        return TransactionID(debtor: debtor, instructing: instructing, day: day, sequence: time % 86_400_000_000)
+        return TransactionID(debtor: debtor, instructing: instructing, day: day, sequence: sequence)
     }
 
     /// Pays, and waits for the final outcome: through authorisation, lost connections and failovers.

@@ -298,7 +298,7 @@ package struct Settler: Sendable {
             let epoch = booking.repeatedIn.map { "-epoch-\($0)" } ?? ""
             let mark = epoch + (booking.difference == nil ? "" : "-difference")
             let path = "\(file.dropLast(4))-\(settlement.window)\(mark)\(part.name)\(ending)"
-            try FileStore.replace(path, with: part.text)
+            try FileStore.replace(path, with: part.text, mode: 0o600)
             note("written: \(path)")
         }
     }

@@ -85,7 +85,9 @@ package struct GatewayProcess: Sendable {
         let location = store ?? file.store ?? workspace.messageDirectory
         let inbox = workspace.inbox(ofGateway: number)
         let exchange = file.exchange.map {
-            let rates = RateFile(path: workspace.path($0.rates)) { log.write(.ratesKept, ["error": "\($0)"]) }
+            let rates = RateFile(path: workspace.path($0.rates), copy: workspace.ratesInForce) {
+                log.write(.ratesKept, ["error": "\($0)"])
+            }
             return ExchangeSettings(participants: $0.participants, rates: rates, file: workspace.path($0.file))
         }
         let gateway = try await onThread {

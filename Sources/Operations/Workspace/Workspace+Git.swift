@@ -13,7 +13,9 @@ extension Workspace {
             ".gitignore", "agreements.csv", "central-bank.*", "certificates", "cluster.json*", "cluster.lock", "codes",
             "gateway", "gateway.yaml", "logs", "node-[0-9]*", "prometheus-targets.json", "rates.csv",
             "settlement-refused.txt", "topology.yaml", "witness.json",
-        ].map { "/\($0)\n" }.joined()
+        ].map { "/\($0)\n" }.joined() + outlivingFolders.map { "/\($0)\n" }.joined()
+    /// A purge keeps the archive and Compose's backup.
+    private static let outlivingFolders = ["oversight", "backup"]
 
     /// Writes `.gitignore`, or adds to the user's. Does nothing if that was done before.
     package func ignoreInGit() throws(Failure) {
@@ -23,8 +25,9 @@ extension Workspace {
         try FileStore.replace(ignoreFile, with: old + rules)
     }
 
-    /// Removes `.gitignore`, unless it has rules of the user.
+    /// Removes `.gitignore`, unless it has rules of the user, or still has payments to hide.
     func removeIgnoreFile() throws(Failure) {
+        guard !Self.outlivingFolders.contains(where: { FileStore.exists("\(root)/\($0)") }) else { return }
         // An earlier release has listed fewer files.
         guard let rules = FileStore.read(ignoreFile), rules == Self.everything || Self.ownFiles.hasPrefix(rules) else {
             return

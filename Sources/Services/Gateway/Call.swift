@@ -62,6 +62,16 @@ struct Call: Sendable {
     /// The query parameter `wait`.
     func wait(default seconds: Int = 10) throws -> Duration { .seconds(try number("wait", in: 0...60) ?? seconds) }
 
+    /// The query parameter `confirmNew`: whether the sender says that its payments repeat no earlier ones.
+    func confirmsNew() throws -> Bool { try choice("confirmNew", of: ["false", "true"]) == "true" }
+
+    /// A query parameter with one of a few values. The first is the default.
+    func choice(_ name: String, of values: [String]) throws -> String {
+        let value = query(name) ?? values[0]
+        if values.contains(value) { return value }
+        throw Problem(parameter: name, "give one of \(values.joined(separator: ", "))")
+    }
+
     /// The id in the path.
     func id() throws -> PaymentID {
         if let id = PaymentID(parameters[0]) { return id }

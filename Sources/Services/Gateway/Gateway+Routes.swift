@@ -61,13 +61,13 @@ final class Route: Sendable {
 
 extension Gateway {
     static let routes = HTTPRoutes<Route>([
-        "PUT /v1/payments/*": Route(query: ["wait"]) { try await $0.payments.pay($1) },
+        "PUT /v1/payments/*": Route(query: ["wait", "confirmNew"]) { try await $0.payments.pay($1) },
         "GET /v1/payments/*": Route { try await $0.payments.show($1) },
         "PUT /v1/payments/*/authorisation": Route(query: ["wait"], kind: .authorisation) {
             try await $0.authorisations.respond($1)
         },
         "PUT /v1/payments/*/cancellation": Route(query: ["wait"]) { try await $0.payments.cancel($1) },
-        "POST /v1/payments": Route(query: ["wait"], bodyLimit: 2 << 20, list: "payments") {
+        "POST /v1/payments": Route(query: ["wait", "confirmNew"], bodyLimit: 2 << 20, list: "payments") {
             try await $0.payments.payMany($1)
         },
         "GET /v1/authorisations": Route(query: ["participant", "wait", "format"], kind: .authorisation) {
@@ -81,11 +81,11 @@ extension Gateway {
         "PUT /v1/recalls/*": Route(query: ["wait"]) { try await $0.notices.recall($1) },
         "PUT /v1/refusals/*": Route(query: ["wait"]) { try await $0.notices.refuseRequest($1) },
         "PUT /v1/refunds/*": Route(query: ["wait"]) { try await $0.refunds.refund($1) },
-        "PUT /v1/agreements/*": Route(query: ["wait"]) { try await $0.payments.sign($1) },
+        "PUT /v1/agreements/*": Route(query: ["wait", "confirmNew"]) { try await $0.payments.sign($1) },
         "GET /v1/agreements": Route(query: ["participant", "after"]) { try await $0.agreements.list($1) },
         "PUT /v1/agreement-ends/*": Route(query: ["wait"]) { try await $0.agreements.end($1) },
 
-        ISO20022Requests.route: Route(query: ["wait"], bodyLimit: XMLElement.maximumBytes) {
+        ISO20022Requests.route: Route(query: ["wait", "confirmNew"], bodyLimit: XMLElement.maximumBytes) {
             await $0.iso20022.respond($1)
         },
 
@@ -121,7 +121,7 @@ extension Gateway {
 
         "POST /v1/codes/read": Route { try await $0.bills.readCode($1) },
         "POST /v1/quotes": Route(query: ["participant"]) { try await $0.exchanges.quote($1) },
-        "PUT /v1/exchanges/*": Route(query: ["wait"]) { try await $0.exchanges.payExchange($1) },
+        "PUT /v1/exchanges/*": Route(query: ["wait", "confirmNew"]) { try await $0.exchanges.payExchange($1) },
         "GET /v1/exchanges/*": Route { try await $0.exchanges.showExchange($1) },
 
         "POST /v1/statements/*/*/reconciliation": Route(query: ["partial"], bodyLimit: 8 << 20, kind: .statement) {

@@ -2,6 +2,7 @@ import Logging
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanDigests
+import SuanpanGatewayModel
 import SuanpanGatewayStore
 import SuanpanTestAccounts
 import Synchronization
@@ -22,9 +23,9 @@ final class GatewayContext: Sendable {
     let clock: @Sendable () -> WallTime
     let log: Logger
     let agentCache = AgentCache()
-    /// The latest day that a shard is known to have as its first open one. A day never reopens, so this stays ahead
-    /// of the clock after the cluster has run with a wrong date.
-    let firstOpenDay = Mutex(BusinessDay.none)
+    /// The latest day that a shard is known to have opened. A day never reopens, so this stays ahead of the clock after
+    /// the cluster has run with a wrong date.
+    let lastOpenDay = Mutex(BusinessDay.none)
     /// The payments of the bulk requests in progress, and the transactions of ISO 20022 messages.
     let transactions = ItemQuota("transactions")
 
@@ -66,26 +67,50 @@ extension GatewayPart {
     /// The days for which the store takes messages. The cluster keeps no earlier day, and has opened no later one.
     var messageDays: ClosedRange<BusinessDay> {
         let today = today
-        let latest = max(today, context.firstOpenDay.withLock { $0 })
-        return today.before(
-            UInt16(MessageStore.keptDays))...BusinessDay(latest.rawValue + UInt16(Limits.maximumOpenDays))
+        let last = BusinessDay(today.rawValue + UInt16(Limits.maximumOpenDays))
+        return today.before(UInt16(MessageStore.keptDays))...max(last, context.lastOpenDay.withLock { $0 })
     }
 
-    /// Like `messageDays`, but asks the cluster before it leaves one of these ids out as too late.
-    func messageDays(for ids: some Sequence<TransactionID>) async -> ClosedRange<BusinessDay> {
-        let days = messageDays
-        let late = ids.filter { $0.day > days.upperBound }
-        guard !late.isEmpty else { return days }
+    /// Finds the last day that ids may have now. It asks the shards before it leaves one of these ids out.
+    func dayLimit(for ids: some Sequence<TransactionID>) async -> DayLimit {
+        let now = context.clock()
+        var limit = DayLimit(
+            last: max(reader.topology.calendar.lastDay(soonAfter: now), context.lastOpenDay.withLock { $0 }))
+        let late = ids.filter { $0.day > limit.last }
+        if late.isEmpty { return limit }
         for shard in Set(late.map(reader.topology.slots.route)) where !shard.isDirectory {
-            _ = try? await openDays(of: shard)
+            do {
+                let day = try await reader.lastPayableDay(of: shard, at: now)
+                context.lastOpenDay.withLock { $0 = max($0, day) }
+                limit.last = max(limit.last, day)
+            } catch {
+                limit.failure = Problem(error)
+            }
         }
-        return messageDays
+        return limit
     }
 
     /// Asks a shard for its open days, and lets `messageDays` follow them.
     func openDays(of shard: ShardID) async throws -> ClosedRange<BusinessDay>? {
         let open = try await reader.openDays(of: shard)
-        context.firstOpenDay.withLock { $0 = max($0, open?.lowerBound ?? .none) }
+        context.lastOpenDay.withLock { $0 = max($0, open?.upperBound ?? .none) }
         return open
+    }
+}
+
+/// The last business day that is open, or about to open. The id of a later day can be neither paid nor cancelled yet,
+/// so its sender could not end the doubt about it.
+struct DayLimit {
+    var last: BusinessDay
+    /// Why a shard has not said whether it has opened a later day.
+    var failure: Problem?
+
+    /// Why this id must not be stored or sent.
+    func problem(with id: TransactionID) -> Problem? {
+        guard id.day > last else { return nil }
+        let detail =
+            "business day \(id.day.compactText) is not open yet, so nothing was sent, and there is nothing to cancel. "
+            + "Take the day from GET /v1/caller"
+        return failure ?? Problem(.invalid, parameter: "id", detail)
     }
 }

@@ -32,7 +32,17 @@ extension Batch {
     /// The sequences to look up for one attempt, after those of the earlier attempts. An attempt above the row's own
     /// can only follow one that has left a trace.
     package func sequences(ofAttempt attempt: Int, after history: History) -> [UInt64] {
-        rows.filter { attempt <= $0.attempt || history[sequence($0, attempt - 1)] != nil }.map { sequence($0, attempt) }
+        rows.flatMap { row in
+            spellings(of: row).filter { attempt <= row.attempt || history[sequence(row, $0, attempt - 1)] != nil }
+                .map { sequence(row, $0, attempt) }
+        }
+    }
+
+    /// The sequences under which another upload may be sending this row just now.
+    package func orderSequences(of row: Row) -> [UInt64] {
+        spellings(of: row).flatMap { spelling in
+            Self.attempts.prefix(row.attempt + 1).map { sequence(row, spelling, $0) }
+        }
     }
 
     /// - Parameter open: the open days, from before the history was read. So no closed day has got a payment since.
@@ -52,11 +62,12 @@ extension Batch {
                 let reason =
                     "the row has no known outcome, and its date is not open: use \(open.upperBound.compactText)"
                 review.mistakes.append(row.dateField.error(reason, name: "date"))
-            } else if row.attempt > 1, history[sequence(row, row.attempt - 1)] == nil {
+            } else if row.attempt > 1, history[sequence(row, row.reference, row.attempt - 1)] == nil {
                 // A later upload would not look beyond the gap, and so pay again without a warning.
                 let reason = "attempt \(row.attempt - 1) of this reference is unknown: lower or empty the 'attempt'"
                 review.mistakes.append(row.referenceField.error(reason, name: "reference"))
-            } else if let reason = repetition(row, history, open) {
+            } else if let reason = spellings(of: row).lazy.compactMap({ repetition(row, as: $0, history, open) }).first
+            {
                 review.repeats.append(row.referenceField.error(reason, name: "reference"))
             }
         }
@@ -64,25 +75,40 @@ extension Batch {
         return review
     }
 
-    /// Why the row may have been paid under another date, or in another attempt.
-    private func repetition(_ row: Row, _ history: History, _ open: ClosedRange<BusinessDay>) -> String? {
+    /// The row's reference, and what it was before a spreadsheet has removed its leading zeros, or will be after that.
+    private func spellings(of row: Row) -> [String] {
+        guard row.isNumbered else { return [row.reference] }
+        let number = row.reference.withoutLeadingZeros
+        let others = [number] + paddedLengths.sorted().filter { $0 > number.count }.map(number.withLeadingZeros)
+        return [row.reference] + others.filter { $0 != row.reference }
+    }
+
+    /// Why the row may have been paid under another date, in another attempt, or in another spelling.
+    private func repetition(_ row: Row, as spelling: String, _ history: History, _ open: ClosedRange<BusinessDay>)
+        -> String?
+    {
         let new = row.submission.record
+        // Numbers may begin anew in each file, so only the account tells their orders apart.
+        var comparesAccounts: Bool { spelling != row.reference || id(spelling, attempt: 1, day: .none).check == nil }
+        var same: String { "the same reference, \(comparesAccounts ? "account" : "bank") and amount" }
+        func isAccount(_ token: UInt64) -> Bool { !comparesAccounts || self.isAccount(token, of: row) }
         for attempt in Self.attempts {
-            guard let traces = history[sequence(row, attempt)] else {
+            guard let traces = history[sequence(row, spelling, attempt)] else {
                 if attempt < row.attempt { continue } else { break }
             }
-            for (day, trace) in traces.sorted(by: { $0.key > $1.key }) where (day, attempt) != (row.id.day, row.attempt)
-            {
-                var same: String { "the same reference, account and amount" }
-                var other: String { id(row.reference, attempt: attempt, day: day).description }
+            for (day, trace) in traces.sorted(by: { $0.key > $1.key })
+            where (day, spelling, attempt) != (row.id.day, row.reference, row.attempt) {
+                var other: String { id(spelling, attempt: attempt, day: day).description }
                 if let old = trace.record {
                     if PaymentView(old, trace.decision, message: nil).status != .rejected, old.amount == new.amount,
-                        old.creditor == new.creditor, old.creditorAccount == new.creditorAccount
+                        old.creditor == new.creditor, isAccount(old.creditorAccount)
                     {
                         return "\(same) were \(trace.decision?.outcome == .accepted ? "paid" : "sent") as \(other)"
                     }
                 } else if day >= open.lowerBound || trace.decision?.status != .notFound,
-                    trace.messages.contains(where: { pays($0, like: new) })
+                    trace.messages.contains(where: {
+                        $0.mayOrder(new) && isAccount(key.token(of: $0.creditor?.account ?? "", at: new.creditor))
+                    })
                 {
                     return "\(same) may have been sent as \(other), whose outcome is unknown"
                 }
@@ -91,12 +117,30 @@ extension Batch {
         return nil
     }
 
-    private func pays(_ message: Message, like record: Instruction) -> Bool {
-        message.amount == record.amount && message.creditor?.participant == record.creditor
-            && key.token(of: message.creditor?.account ?? "", at: record.creditor) == record.creditorAccount
+    /// Whether the token is that of the row's account, with any number of leading zeros. An IBAN has at most 34
+    /// characters, and no account number is longer.
+    private func isAccount(_ token: UInt64, of row: Row) -> Bool {
+        let record = row.submission.record
+        if token == record.creditorAccount { return true }
+        let account = (row.submission.message.creditor?.account ?? "").filter { $0.isLetter || $0.isNumber }
+        let number = account.withoutLeadingZeros
+        return account.isDigits
+            && (number.count...max(number.count, 34)).contains {
+                key.token(of: number.withLeadingZeros(length: $0), at: record.creditor) == token
+            }
     }
 
-    private func sequence(_ row: Row, _ attempt: Int) -> UInt64 {
-        attempt == row.attempt ? row.id.sequence : id(row.reference, attempt: attempt, day: .none).transaction.sequence
+    private func sequence(_ row: Row, _ spelling: String, _ attempt: Int) -> UInt64 {
+        (spelling, attempt) == (row.reference, row.attempt)
+            ? row.id.sequence : id(spelling, attempt: attempt, day: .none).transaction.sequence
     }
+}
+
+extension String {
+    var isDigits: Bool { !isEmpty && utf8.allSatisfy { (0x30...0x39).contains($0) } }
+
+    /// As a spreadsheet saves it. A text that is no number stays.
+    var withoutLeadingZeros: String { isDigits ? String(dropLast().drop { $0 == "0" } + suffix(1)) : self }
+
+    fileprivate func withLeadingZeros(length: Int) -> String { String(repeating: "0", count: length - count) + self }
 }

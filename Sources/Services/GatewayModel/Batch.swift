@@ -16,6 +16,10 @@ package struct Batch: Sendable {
         let referenceField: CSVTable.Field
 
         package var id: TransactionID { submission.record.id }
+        /// Whether a spreadsheet takes the reference for a number.
+        package var isNumbered: Bool { reference.isDigits }
+        /// The length of such a reference, if it has leading zeros.
+        package var paddedLength: Int? { reference.withoutLeadingZeros == reference ? nil : reference.utf8.count }
     }
 
     package static let maximumRows = 10_000
@@ -31,6 +35,8 @@ package struct Batch: Sendable {
     package private(set) var mistakes: [FileError] = []
     /// The last column, if the file lacks its last line end. The last row may have been cut within this field.
     private var cutColumn: String?
+    /// The lengths to which earlier uploads have padded their references with zeros.
+    package var paddedLengths: Set<Int> = []
     package let debtor: ParticipantID
     package let currency: CurrencyCode
     let key: AccountKey

@@ -159,6 +159,13 @@ package struct Message: Hashable, Sendable {
         return message
     }
 
+    /// Whether this message and a new payment with its reference may stand for one order. Only the record has the
+    /// creditor of a merchant's payment, or of a pacs.008.
+    package func mayOrder(_ new: Instruction) -> Bool {
+        let payee = destination == nil ? creditor?.participant : nil
+        return original == nil && notice == nil && amount == new.amount && payee ?? new.creditor == new.creditor
+    }
+
     /// Drops the merchant of a destination leg, unless the leg credits that merchant. The payer has chosen both.
     ///
     /// - Parameter shop: the directory's entry for the merchant of the message.

@@ -14,7 +14,7 @@ package struct PaymentView: Sendable {
 
     /// With the sender's reference, if the request or the message has it.
     package let id: PaymentID
-    package let record: Instruction
+    package private(set) var record: Instruction
     /// `nil` = unknown.
     package var decision: Decision?
     /// `nil` = the record has none, or it is missing.
@@ -52,7 +52,7 @@ package struct PaymentView: Sendable {
     }
 
     /// For an error, which must have no name or account.
-    package init(_ record: Instruction, _ decision: Decision, withoutMessage id: PaymentID) {
+    package init(_ record: Instruction, _ decision: Decision?, withoutMessage id: PaymentID) {
         self.init(record, decision, message: nil, id: id)
         isMessageMissing = false
     }
@@ -86,12 +86,20 @@ package struct PaymentView: Sendable {
 }
 
 extension PaymentView {
-    /// Adds the original of this refund, if it has paid the refund's sender.
+    /// Adds the original of this refund, if it has paid the stated amount to the refund's sender.
     package mutating func refunds(_ payment: PaymentView) {
-        guard payment.record.id == record.refund?.original, payment.record.creditor == record.id.debtor,
-            payment.status == .accepted
+        let paid = payment.record
+        guard paid.id == record.refund?.original, paid.creditor == record.id.debtor, payment.status == .accepted,
+            paid.kind != .refund, paid.currency == record.currency, paid.amount == record.refund?.originalAmount
         else { return }
         originals = [payment]
+    }
+
+    /// Marks a refund to this participant as unverified, unless it has its original. The ledger believes the sender.
+    package mutating func markUnlessVerified(for participant: ParticipantID) {
+        if record.kind == .refund, record.creditor == participant, originals.isEmpty {
+            record.isUnverifiedRefund = true
+        }
     }
 
     /// Adds the original of this recall or refusal, if it is as the notice says. The ledger checks the payer's side.

@@ -11,8 +11,10 @@ package struct Submission: Sendable {
     package let digest: Digest
     /// Why the gateway does not send it. An objection hides no outcome: an earlier try may have been decided.
     package var objection: Problem?
-    /// Whether this request has synced the message to the store already.
-    package var isStored = false
+    /// The sequences under which the same order may have been sent with another id. Empty if it is certainly new.
+    package var orderSequences: [UInt64] = []
+    /// The stored messages with such ids that are known to stand for other orders, or to have failed.
+    package var harmlessMessages: Set<Digest> = []
 
     package var message: Message { shared.value }
     package var id: PaymentID { shared.value.id }
@@ -44,6 +46,17 @@ package struct Submission: Sendable {
         }
         self.record = record
         shared = SharedMessage(message)
+        // A number is a counter that begins anew each day. Bills, resumptions and refunds have rules of their own.
+        let isOrder = record.kind?.isPayment == true && message.original == nil
+        if message.id.check != nil, isOrder, message.bill == nil, message.resumes == nil {
+            orderSequences = [record.id.sequence]
+        }
+    }
+
+    /// The same, but without the search for a duplicate if the sender has confirmed that the order is new.
+    package consuming func confirmedAsNew(_ isConfirmed: Bool) -> Submission {
+        if isConfirmed { orderSequences = [] }
+        return self
     }
 
     /// Whether an earlier try of the same request has made this record.

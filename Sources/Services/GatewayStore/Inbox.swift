@@ -414,7 +414,7 @@ package final class Inbox: Sendable {
 
     // MARK: - The file
 
-    private func run<Reply: Sendable>(_ work: @escaping @Sendable (InboxFile) throws -> Reply) async throws -> Reply {
+    func run<Reply: Sendable>(_ work: @escaping @Sendable (InboxFile) throws -> Reply) async throws -> Reply {
         try await worker.run { try self.use($0, work) }
     }
 

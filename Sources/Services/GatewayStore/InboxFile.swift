@@ -32,6 +32,8 @@ final class InboxFile {
         "CREATE INDEX IF NOT EXISTS relations ON events (participant, \(related)) WHERE \(hasRelated)",
         // Events with ids of this business day, and of earlier ones, may be missing.
         "CREATE TABLE IF NOT EXISTS gaps (participant PRIMARY KEY, day)",
+        // The first window that lies wholly after this gap of the participant's own shard.
+        "CREATE TABLE IF NOT EXISTS whole_windows (participant PRIMARY KEY, gap, window)",
         // Events that a shard has lost. Each names the event before it, so a caller can walk back along what it got.
         """
         CREATE TABLE IF NOT EXISTS lost (participant, shard, position, time, day, line, last_position, last_time,
@@ -62,7 +64,7 @@ final class InboxFile {
     }
 
     let database: SQLite
-    private let topology: ClusterTopology
+    let topology: ClusterTopology
     /// For each shard, from shard 1.
     private var progress: [[ParticipantID: Progress]]
     private var savedAt = ContinuousClock.now
@@ -370,8 +372,11 @@ final class InboxFile {
                 let last = try events(of: participant, at, after: 0, limit: 1_000).last(where: { isOld($0.line) })
             else { continue }
             let gap = max(progress[at][participant]?.gap ?? 0, last.until)
+            let whole =
+                try topology.slots.home(of: participant).rawValue == at + 1 ? firstWholeWindow(of: participant) : nil
             progress[at][participant, default: Progress()].gap = gap
             try transaction {
+                if let whole { try store(max(whole, last.line.decision.window.next), asFirstWholeOf: participant) }
                 try database.run(
                     "DELETE FROM events WHERE participant = $1 AND shard = $2 AND position <= $3", who, Value(at + 1),
                     Value(last.line.position))

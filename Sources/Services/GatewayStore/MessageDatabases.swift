@@ -57,6 +57,14 @@ final class MessageDatabases {
     /// False if the day has no file. A read must make none, because callers choose the day.
     func mayHave(_ day: BusinessDay) throws -> Bool { try isServer || SQLite.exists(path(of: day)) }
 
+    /// Keeps other gateways that call this out of all SQLite files meanwhile. SQLite's own locks cover only one file.
+    func lockingFolder(_ body: () throws -> Void) throws {
+        let folder = Glibc.open(location, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+        defer { if folder >= 0 { close(folder) } }
+        guard folder >= 0, flock(folder, LOCK_EX) == 0 else { throw SQLite.systemError(location) }
+        try body()
+    }
+
     /// Returns whether more may be left.
     func deleteSome(before day: BusinessDay) throws -> Bool {
         if try mayHave(.none), try Binding.deleteSome(before: day, from: self[.none]) { return true }

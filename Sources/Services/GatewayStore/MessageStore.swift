@@ -20,7 +20,7 @@ package struct MessageKey: Hashable, Sendable {
         self.digest = digest
     }
 
-    fileprivate init?(id: [UInt8], digest: [UInt8]) {
+    init?(id: [UInt8], digest: [UInt8]) {
         let hex = digest.map { String($0 >> 4, radix: 16) + String($0 & 15, radix: 16) }.joined()
         guard id.count == MemoryLayout<TransactionID>.size, let digest = Digest(hex: hex) else { return nil }
         self.init(id: id.withUnsafeBytes { $0.loadUnaligned(as: TransactionID.self) }, digest: digest)
@@ -50,13 +50,18 @@ package final class MessageStore: Sendable {
     /// What one call writes. All calls that wait share a commit.
     private final class Write: @unchecked Sendable {
         let rows: [Row]
+        /// For each row, or none at all.
+        let searches: [RivalSearch?]
         let bindings: [Binding]
         let size: Int
+        /// The rivals that have kept rows out, by the row's position. They are complete once there is a result.
+        var rivals: [Int: [MessageKey]] = [:]
         /// The rivals of the bindings; `nil` = the write still waits. Only the writer's thread uses this.
         var result: Result<[[[UInt8]]], any Error>?
 
-        init(rows: [Row] = [], bindings: [Binding] = []) {
+        init(rows: [Row] = [], searches: [RivalSearch?] = [], bindings: [Binding] = []) {
             self.rows = rows
+            self.searches = searches
             self.bindings = bindings
             size = rows.reduce(0) { $0 + MessageStore.size(of: $1) } + bindings.count * MessageStore.bindingSize
         }
@@ -97,11 +102,15 @@ package final class MessageStore: Sendable {
     /// Returns when the rows are durable. It is idempotent, and mends a row whose bytes are wrong. So the caller must
     /// have checked that each key has the digest of its bytes.
     ///
+    /// - Parameter searches: one for each row, or none at all.
+    /// - Returns: the rivals of the rows that are not stored, by their positions.
     /// - Throws: `ShareExceeded` too.
-    package func put(_ rows: [Row]) async throws {
+    @discardableResult
+    package func put(_ rows: [Row], unless searches: [RivalSearch?] = []) async throws -> [Int: [MessageKey]] {
         var sizes: [ParticipantID: Int] = [:]
         for row in rows { sizes[row.key.id.instructing, default: 0] += Self.size(of: row) }
         for (sender, size) in sizes { try charge(size, to: sender) }
+        var rivals: [Int: [MessageKey]] = [:]
         var rest = rows[...]
         while !rest.isEmpty {
             var size = 0
@@ -109,9 +118,12 @@ package final class MessageStore: Sendable {
                 defer { size += Self.size(of: row) }
                 return size < Self.bytesOfTurn
             }
-            _ = try await write(Write(rows: Array(part)))
+            let turn = Write(rows: Array(part), searches: Array(searches.dropFirst(part.startIndex).prefix(part.count)))
+            _ = try await write(turn)
+            for (at, keys) in turn.rivals { rivals[part.startIndex + at] = keys }
             rest = rest.dropFirst(part.count)
         }
+        return rivals
     }
 
     /// Returns when the bindings are durable.
@@ -172,8 +184,9 @@ package final class MessageStore: Sendable {
         }
         // A damaged file of one day must not stop the payments of another.
         var errors: [BusinessDay: any Error] = [:]
-        for (day, rows) in Dictionary(grouping: writes.flatMap(\.rows), by: \.key.id.day) {
-            do { try Self.insert(rows, into: databases[day]) } catch { errors[day] = error }
+        let places = writes.flatMap { write in write.rows.indices.map { (write: write, at: $0) } }
+        for (day, places) in Dictionary(grouping: places, by: { $0.write.rows[$0.at].key.id.day }) {
+            do { try Self.insert(places, of: day, into: databases) } catch { errors[day] = error }
         }
         var rivals: ArraySlice<[[UInt8]]> = []
         if case let bindings = writes.flatMap(\.bindings), !bindings.isEmpty {
@@ -189,6 +202,22 @@ package final class MessageStore: Sendable {
         return !writes.isEmpty
     }
 
+    /// Inserts the rows at these places of their writes in one transaction, except those that have rivals.
+    private static func insert(
+        _ places: [(write: Write, at: Int)], of day: BusinessDay, into databases: MessageDatabases
+    )
+        throws
+    {
+        let searched = places.filter { !$0.write.searches.isEmpty && $0.write.searches[$0.at] != nil }
+        let searches = searched.map { write, at in (write.rows[at].key.id, write.searches[at]!) }
+        let database = try databases[day]
+        try RivalSearch.run(searches, in: databases, writingTo: database) { rivals in
+            for ((write, at), keys) in zip(searched, rivals) where !keys.isEmpty { write.rivals[at] = keys }
+            try insert(
+                places.compactMap { write, at in write.rivals[at] == nil ? write.rows[at] : nil }, into: database)
+        }
+    }
+
     private static func insert(_ rows: [Row], into database: any Database) throws {
         func statement(rows count: Int) -> String {
             let values = (0..<count).map { "(\(list(4, from: 1 + 4 * $0)))" }
@@ -198,18 +227,16 @@ package final class MessageStore: Sendable {
                 """
         }
         func values(of row: Row) -> [Value] { row.key.values + [.bytes(row.bytes)] }
-        try database.transaction {
-            // SQLite takes longer to compile a statement for many rows than to run a short one for each.
-            if let file = database as? SQLite {
-                try file.run(statement(rows: 1), forEach: rows.map(values))
-                return
-            }
-            // PostgreSQL refuses a key twice in a statement. And gateways that lock rows in one order cannot deadlock.
-            let unique = Dictionary(rows.map { ($0.key.bytes, $0) }) { first, _ in first }
-            let sorted = unique.sorted { memcmp($0.key, $1.key, $0.key.count) < 0 }.map(\.value)
-            for part in sorted.parts(of: rowsOfStatement) {
-                try database.run(statement(rows: part.count), part.flatMap(values))
-            }
+        // SQLite takes longer to compile a statement for many rows than to run a short one for each.
+        if let file = database as? SQLite {
+            try file.run(statement(rows: 1), forEach: rows.map(values))
+            return
+        }
+        // PostgreSQL refuses a key twice in a statement. And gateways that lock rows in one order cannot deadlock.
+        let unique = Dictionary(rows.map { ($0.key.bytes, $0) }) { first, _ in first }
+        let sorted = unique.sorted { memcmp($0.key, $1.key, $0.key.count) < 0 }.map(\.value)
+        for part in sorted.parts(of: rowsOfStatement) {
+            try database.run(statement(rows: part.count), part.flatMap(values))
         }
     }
 

@@ -15,7 +15,8 @@ package struct Failure: Error, Hashable, Codable, Sendable, CustomStringConverti
         case unavailable, refused, alreadyBootstrapped, notConfirmed, wouldLoseData, recoveryRefused, mapChangeRefused
         case copiedBack, unknownParticipant, notFound, notAllowed
         // Payments.
-        case outcomeUnknown, idConflict, notResumable, billRefused, invalidQRCode, notRefundable, expired
+        case outcomeUnknown, idConflict, possibleDuplicate, notResumable, billRefused, invalidQRCode, notRefundable
+        case expired
         // Settlement.
         case transferRefused, windowOpen, notSettled, centralBankRefused, oldEpoch, forked, booksDiffer
         // Backups, oversight and experiments.

@@ -146,7 +146,7 @@ package final class SQLite: Database {
         guard fsync(descriptor) == 0 else { throw systemError(folder) }
     }
 
-    private static func systemError(_ path: String) -> StoreError {
+    package static func systemError(_ path: String) -> StoreError {
         let reason = String(cString: strerror(errno))
         return StoreError("\(path): \(reason)")
     }

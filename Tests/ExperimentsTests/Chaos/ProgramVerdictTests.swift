@@ -67,6 +67,11 @@ struct ProgramVerdictTests {
         #expect(ReportPage.html(run, evaluation).contains("\(mistake.rawValue)</td><td><span class='bad'>"))
     }
 
+    @Test mutating func anotherDateFailsAlthoughTheGatewayHasRefusedIt() {
+        program.journal.append(#"{"order": "A", "id": "1-1-20261124-1"}"#)
+        expect(.changedDate, "line 4 has it as 1-1-20261124-1")
+    }
+
     @Test mutating func aCorrectProgramPasses() {
         // A new id after a cancellation or a rejection, doubts on the way, and an order that was never sent.
         for (number, outcome) in [(2, Outcome.voided), (3, .creditorTimeout), (4, .accepted)] {

@@ -12,6 +12,7 @@ final class EngineBridge: SecureConnectionDelegate {
     /// So many of the next replies to submissions are lost, each with its connection. Their records are decided.
     var repliesToLose = 0
     private(set) var lostReplies = 0
+    var refusesConnections = false
     /// The disk that the node does not run on.
     var otherDisk = MemoryDisk()
 
@@ -26,6 +27,7 @@ final class EngineBridge: SecureConnectionDelegate {
     }
 
     func accept(_ channel: any Channel) throws {
+        if refusesConnections { return channel.close(promise: nil) }
         try SecureConnection.setOptions(of: channel)
         try channel.pipeline.syncOperations.addHandler(
             SecureConnection(context: context, buffers: buffers, delegate: self))

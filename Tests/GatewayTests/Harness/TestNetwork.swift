@@ -37,6 +37,8 @@ final class TestNetwork: Sendable {
         return participant
     }()
     static let netDebitCap: UInt64 = 100_000_000
+    /// The timeout of clients. It only ends a test that hangs.
+    static let patience = Duration.seconds(120)
     private static let standIns = [ParticipantID(3001), ParticipantID(3002)]
     private static let validity = CertificateValidity(
         notBefore: WallTime(milliseconds: 1_577_836_800_000), notAfter: WallTime(milliseconds: 5_364_662_400_000))
@@ -129,15 +131,16 @@ final class TestNetwork: Sendable {
     }
 
     private static func client(
-        _ roles: [CertificateHolder], in topology: ClusterTopology, by authority: IssuedCertificate
+        _ roles: [CertificateHolder], in topology: ClusterTopology, by authority: IssuedCertificate,
+        timeout: Duration = patience
     ) throws -> SuanpanClient {
         let identity = try ClientIdentity(credentials: credentials(roles, in: topology, by: authority))
-        return try SuanpanClient(topology: topology, identities: [identity], timeout: .seconds(120))
+        return try SuanpanClient(topology: topology, identities: [identity], timeout: timeout)
     }
 
     /// A client of the cluster whose certificate names these participants.
-    func connect(as participants: [ParticipantID]) throws -> SuanpanClient {
-        try Self.client(participants.map { .participant($0) }, in: ledger.topology, by: authority)
+    func connect(as participants: [ParticipantID], timeout: Duration = patience) throws -> SuanpanClient {
+        try Self.client(participants.map { .participant($0) }, in: ledger.topology, by: authority, timeout: timeout)
     }
 
     /// Runs `body` on the engine's event loop.
@@ -163,6 +166,16 @@ final class TestNetwork: Sendable {
         try eventually("\(operation)") {
             try blocking { try await self.ledger.send(WindowRequest(operation)).result == .done }
         }
+    }
+
+    /// Marks a closed window as settled, so that the shards may forget its days.
+    func settle(_ window: WindowID) throws {
+        for shard in ledger.clearingShards {
+            try eventually("the report") {
+                try blocking { try await self.ledger.report(of: shard, window: window).result == .found }
+            }
+        }
+        try perform(.settled(window, digest: 1, epoch: .zero))
     }
 
     /// What a participant has paid in the windows that are not settled, in minor units.
@@ -209,6 +222,11 @@ final class TestNetwork: Sendable {
     /// From now on, only the clock of the engine moves.
     func stopGatewayClocks() { gatewayTime.withLock { $0 = now } }
 
+    /// Moves the clocks that `stopGatewayClocks` has stopped.
+    func advanceGatewayClocks(minutes: UInt64) {
+        gatewayTime.withLock { $0 = WallTime($0!.rawValue + minutes * 60_000_000) }
+    }
+
     // MARK: - Gateways
 
     /// A caller with this participant's certificate.
@@ -233,23 +251,25 @@ final class TestNetwork: Sendable {
     func inbox(ofGateway number: Int) -> Inbox { gateways.withLock { $0[number]!.inbox } }
 
     /// Starts a gateway again, with a copy of the files that its inbox has now.
-    func restart(gateway number: Int) throws {
+    func restart(gateway number: Int, timeout: Duration = patience) throws {
         let old = gateways.withLock { $0[number]! }
         stop(gateway: number)
         let path = "\(folder)/inbox-\(UUID()).sqlite"
         for suffix in ["", "-wal"] {
             try FileManager.default.copyItem(atPath: old.inboxPath + suffix, toPath: path + suffix)
         }
-        let running = try startGateway(hasTestAccounts: false, nil, inboxPath: path)
+        let running = try startGateway(hasTestAccounts: false, nil, inboxPath: path, timeout: timeout)
         gateways.withLock { $0[number] = running }
     }
 
-    private func startGateway(hasTestAccounts: Bool, _ faults: (any FaultSource)?, inboxPath: String? = nil) throws
+    private func startGateway(
+        hasTestAccounts: Bool, _ faults: (any FaultSource)?, inboxPath: String? = nil, timeout: Duration = patience
+    ) throws
         -> Running
     {
         let inboxPath = inboxPath ?? "\(folder)/inbox-\(UUID()).sqlite"
         let inbox = try Inbox(path: inboxPath, topology: ledger.topology)
-        let client = try connect(as: Self.members)
+        let client = try connect(as: Self.members, timeout: timeout)
         let members = Self.members.map { ($0, Member(client: client, standsIn: Self.standIns.contains($0))) }
         let gateway = try Gateway(
             members: Dictionary(uniqueKeysWithValues: members), reader: client, key: key,

@@ -8,7 +8,7 @@ import pytest
 from program import WORKSPACE
 
 # Tables that take the place of no stored one.
-ADDED = {"inbox-1.sqlite": {"halt", "forks"}}
+ADDED = {"inbox-1.sqlite": {"halt", "forks", "whole_windows"}}
 
 
 def tables():

@@ -57,7 +57,7 @@ struct ChaosReport: ParsableCommand {
 
     private func write(_ page: @autoclosure () -> String) throws {
         guard let out else { return }
-        try OutputFile.write(page(), to: out)
+        try OutputFile.write(page(), to: out, isPublic: true)
         Terminal.note("written: \(out)")
     }
 }

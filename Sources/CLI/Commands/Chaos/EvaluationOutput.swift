@@ -38,11 +38,11 @@ struct EvaluationOutput: ParsableArguments {
         else { return }
         // A slip such as `--junit scenario.yaml` must not cost the user a file.
         if isFile(path), let text = FileStore.read(path), !text.isEmpty, !text.contains("<testsuite") { return }
-        try? OutputFile.write(JUnit(failure).xml, to: path)
+        try? OutputFile.write(JUnit(failure).xml, to: path, isPublic: true)
     }
 
     func write(_ results: JUnit) throws {
-        if let junit { try OutputFile.write(results.xml, to: junit) }
+        if let junit { try OutputFile.write(results.xml, to: junit, isPublic: true) }
     }
 
     /// Writes the results of earlier runs, and those of one more.

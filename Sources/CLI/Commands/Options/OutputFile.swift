@@ -1,5 +1,6 @@
 import Glibc
 import SuanpanCommandSupport
+import SuanpanFiles
 
 /// A file that the user has named for a result.
 enum OutputFile {
@@ -16,9 +17,8 @@ enum OutputFile {
         if code != 0 { throw Failure.usage("--\(flag) \(path) cannot be written: \(String(cString: strerror(code)))") }
     }
 
-    static func write(_ text: String, to path: String) throws {
-        guard let file = fopen(path, "w") else { throw Failure.file(path: path, action: "create", code: errno) }
-        let written = fputs(text, file)
-        guard written >= 0, fclose(file) == 0 else { throw Failure.file(path: path, action: "write", code: errno) }
+    /// - Parameter isPublic: whether the text has no payment. Otherwise only its owner can read a new file.
+    static func write(_ text: String, to path: String, isPublic: Bool = false) throws {
+        try FileStore.write(Array(text.utf8), to: path, mode: isPublic ? 0o666 : 0o600)
     }
 }

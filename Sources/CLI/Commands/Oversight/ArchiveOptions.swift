@@ -33,7 +33,16 @@ struct ArchiveOptions: ParsableArguments {
 
     /// Opens the archive, and names its gaps on standard error.
     func open(_ scope: Archive.Scope = .complete, hashesAll: Bool = false) throws -> Archive {
-        try Archive(folder: folder, scope: scope, hashesAll: hashesAll).namingGaps()
+        try openQuietly(scope, hashesAll: hashesAll).namingGaps()
+    }
+
+    /// A purge keeps the archive. So the workspace's own folder may have that of an earlier cluster.
+    func openQuietly(_ scope: Archive.Scope = .complete, hashesAll: Bool = false) throws -> Archive {
+        let archive = try Archive(folder: folder, scope: scope, hashesAll: hashesAll)
+        guard option.archive == nil, let own = try? workspace.topology().cluster, own != archive.cluster else {
+            return archive
+        }
+        throw Failure(.archive, "\(folder) has the archive of another cluster: move it, or name it with --archive")
     }
 }
 

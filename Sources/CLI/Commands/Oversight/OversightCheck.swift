@@ -106,7 +106,7 @@ struct OversightCheck: AsyncParsableCommand {
             // Counted from the last check, so that a slow one skips no payment.
             let since = WallTime(milliseconds: checkedUntil.milliseconds - Self.followedMilliseconds)
             do {
-                let archive = try Archive(folder: source.folder, scope: .written(since: since))
+                let archive = try source.openQuietly(.written(since: since))
                 let check = try await check(archive, with: chosen.rules(of: archive).filter { !$0.needsHistory })
                 checkedUntil = start
                 for one in check.newCases { output.render(one, text: one.line) }

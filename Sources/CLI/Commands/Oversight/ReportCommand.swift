@@ -40,7 +40,7 @@ struct OversightReport: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let archive = try Archive(folder: archive.folder)
+        let archive = try archive.openQuietly()
         let isTraced = !trace.isEmpty || bounds.caseNumber != nil
         let trace = isTraced ? try await bounds.trace(trace, in: Archive(folder: archive.folder, scope: .all)) : nil
         try FileStore.makeDirectory(out)

@@ -1,7 +1,9 @@
 import ArgumentParser
 import SuanpanClearingModel
+import SuanpanClient
 import SuanpanCommandSupport
 import SuanpanGatewayModel
+import SuanpanProducts
 import SuanpanText
 
 struct PayCommand: PaymentRetry {
@@ -19,7 +21,8 @@ struct PayCommand: PaymentRetry {
             With --authorise, the debtor's bank must approve the payment, and the command waits up to --timeout for \
             the outcome. If the cluster has no simulated banks, 'suanpan simulate bank' starts some.
 
-            The id is the idempotency key: the same --id gets the same outcome, and pays once.
+            The id is the idempotency key: the same --id gets the same outcome, and pays once. If its reference is a \
+            text, and has paid the same creditor and amount under another date, nothing is sent without --confirm-new.
 
             Exit codes: 0 accepted, 1 rejected or refused, 2 unknown or awaiting authorisation. A refusal with --id is \
             2, because an earlier try may have been accepted.
@@ -41,10 +44,11 @@ struct PayCommand: PaymentRetry {
             """,
         completion: .list(PayCommand.kinds.map { "\($0)" }), transform: PayCommand.kind)
     var kind: InstructionKind?
-    @Option(help: "For an agreementDebit: the number of the agreement. The bank checks it with --authorise.")
+    @Option(help: "For an agreementDebit: the number of the agreement. The debtor's bank is asked to check it.")
     var agreement: UInt64?
     @Option(help: "Instead of --debtor and --instructing, the whole id: \(PaymentID.form).")
     var id: PaymentID?
+    @Flag(help: "With --id: this is a new order, although another date has its reference.") var confirmNew = false
     @Option(help: "The payer's account. A bank with blocked accounts needs it. A test account needs --authorise.")
     var account: AccountOption?
     @Option(help: "Pay with a foreign card: its token, as in tok_visitor. The debtor is its card network.")
@@ -104,9 +108,18 @@ struct PayCommand: PaymentRetry {
                 Terminal.note("this payment needs a card link: 'suanpan cluster up --card-link' starts one")
             }
         }
-        if authorise || authoriseCreditor || card != nil {
+        // The ledger keeps no agreements, so only the bank can tell whether this one was signed, and still holds.
+        let needsBank = payment.kind == .agreementDebit && debtor != instructing
+        if needsBank, authoriseCreditor {
+            throw Failure.usage("the debtor's bank authorises an agreementDebit: leave out --authorise-creditor")
+        }
+        if authorise || authoriseCreditor || card != nil || needsBank {
             payment.requestAuthorisation(
                 by: authoriseCreditor ? .creditor : .debtor, timeout: responseTimeout?.duration ?? .zero)
+        }
+        if let id {
+            try await requireOpenDay(of: id, with: client)
+            if !confirmNew { try await requireNewOrder(payment, as: id, with: client) }
         }
         // If Ctrl-C ends the command early, the user can type it again with this id, and nobody is paid twice.
         // A name may have moved since an earlier try, so a retry shows who it is.
@@ -120,11 +133,39 @@ struct PayCommand: PaymentRetry {
         try await options.finish(options.pay(payment, as: id, with: client, isRepeated: isRepeated, wait: wait))
     }
 
+    /// A payment of a later day could be neither made nor cancelled.
+    private func requireOpenDay(of id: PaymentID, with client: SuanpanClient) async throws {
+        let (day, now) = (id.transaction.day, Clocks.wall())
+        guard day > client.topology.calendar.lastDay(soonAfter: now),
+            try await day > client.lastPayableDay(of: client.topology.slots.route(id.transaction), at: now)
+        else { return }
+        throw Failure.usage("--id \(id): business day \(day.compactText) is not open yet, so nothing was sent")
+    }
+
+    /// Refuses a text reference that stands for the same order under another date, unless this id has an outcome.
+    private func requireNewOrder(_ payment: Instruction, as id: PaymentID, with client: SuanpanClient) async throws {
+        guard id.check != nil else { return }
+        let days = client.topology.days(keptBeside: payment.id.day)
+        let others = (days.lowerBound.rawValue...days.upperBound.rawValue).compactMap {
+            PaymentID(
+                debtor: payment.id.debtor, instructing: payment.id.instructing, day: BusinessDay($0),
+                reference: id.reference)
+        }.filter { $0 != id }
+        let standing = try await client.standing(among: others.map(\.transaction))
+        let first = others.last { standing[$0.transaction]??.instruction?.isSameOrder(as: payment) == true }
+        guard let first, try await client.payment(payment.id) == nil else { return }
+        throw Failure(
+            .possibleDuplicate,
+            "nothing was sent: the same reference, creditor and amount were sent as \(first). Retry with that --id, "
+                + "or add --confirm-new if this is a new order")
+    }
+
     private func checkOptions() throws(Failure) {
         if id != nil, debtor != nil || instructing != nil {
             throw Failure.usage(
                 "--id names the debtor and the instructing participant: leave out --debtor and --instructing")
         }
+        if confirmNew, id == nil { throw Failure.usage("--confirm-new goes with --id") }
         if agreement != nil, kind ?? .agreementDebit != .agreementDebit {
             throw Failure.usage("--agreement goes with --kind agreementDebit")
         }
@@ -137,7 +178,7 @@ struct PayCommand: PaymentRetry {
             throw Failure.usage("the issuer authorises --card: leave out --authorise-creditor")
         }
         if authorise, authoriseCreditor { throw Failure.usage("give --authorise or --authorise-creditor, not both") }
-        if responseTimeout != nil, !authorise, !authoriseCreditor {
+        if responseTimeout != nil, !authorise, !authoriseCreditor, agreement == nil {
             throw Failure.usage("--response-timeout goes with --authorise or --authorise-creditor")
         }
     }

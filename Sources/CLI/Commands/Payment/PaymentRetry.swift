@@ -18,7 +18,7 @@ extension Failure {
     /// What this failure means for a payment that may have been sent before.
     var inRetry: Failure {
         // These codes say that the payment is not made, whatever was tried before.
-        let certain: [Code] = [.idConflict, .notResumable, .billRefused, .transferRefused]
+        let certain: [Code] = [.idConflict, .possibleDuplicate, .notResumable, .billRefused, .transferRefused]
         guard exitCode == ExitStatus.failed, !certain.contains(code) else { return self }
         let warning = "the outcome is unknown: an earlier try may have been accepted, so do not pay in another way"
         return Failure(.outcomeUnknown, "\(message)\n\(warning)")

@@ -96,7 +96,7 @@ struct PlanCommand: AsyncParsableCommand {
         let forecast = Forecast(plan, requirements)
         var result = RunFile(plan: plan)
         result.forecast = forecast.summary
-        if let report { try OutputFile.write(PlanPage.html(plan, requirements), to: report) }
+        if let report { try OutputFile.write(PlanPage.html(plan, requirements), to: report, isPublic: true) }
         output.render(result, text: forecast.text)
         return forecast.verdict
     }
@@ -119,7 +119,7 @@ struct PlanCommand: AsyncParsableCommand {
                 log: Terminal.noteWithoutWaiting)
         }
         if let failure, plan.trials.isEmpty { throw failure }
-        try OutputFile.write(JSON.text(RunFile(plan: plan)), to: file)
+        try OutputFile.write(JSON.text(RunFile(plan: plan)), to: file, isPublic: true)
         if plan.isComplete {
             Terminal.note("for other questions: suanpan plan --from \(file.shellWord)")
             Terminal.note("")

@@ -119,7 +119,8 @@ struct QRMake: AsyncParsableCommand {
         guard let picture = QRCode(text) else {
             throw Failure(.invalidQRCode, "the text has \(text.utf8.count) bytes, too many for a QR code")
         }
-        if let svg { try OutputFile.write(picture.svg, to: svg) }
+        // Whoever has a payer's code can spend it.
+        if let svg { try OutputFile.write(picture.svg, to: svg, isPublic: wallet == nil) }
         let lines = [
             picture.picture(hasColours: Terminal.hasColours), "The QR code of \(owner). To pay with it, for example:",
             "  suanpan qr pay \(text.shellWord) \(example)",

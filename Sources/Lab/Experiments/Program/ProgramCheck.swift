@@ -114,11 +114,12 @@ package struct ProgramCheck {
     // MARK: - A payer
 
     private mutating func checkOrders() {
-        for mistake in [ProgramMistake.paidTwice, .believedFailed, .believedPaid, .unknownToProgram] {
+        for mistake in [ProgramMistake.paidTwice, .changedDate, .believedFailed, .believedPaid, .unknownToProgram] {
             cases[mistake] = []
         }
         let attempts = journal.attempts.filter { ledger[$0.ledgerID]?.wasLost != true }
         let paidByOrder = Dictionary(grouping: attempts.filter { ledger[$0.ledgerID]?.isPaid == true }, by: \.order)
+        let byOrder = Dictionary(grouping: attempts, by: \.order)
         let believers = Dictionary(grouping: attempts.filter { $0.lines[.paid] != nil }, by: \.ledgerID)
         for attempt in attempts {
             let name = "order '\(attempt.order)'"
@@ -133,6 +134,11 @@ package struct ProgramCheck {
                     .paidTwice,
                     "\(name) was paid \(all.count) times: as \(attempt.id) \(moment(of: payment)), and again as "
                         + "\(all[1].id) (lines \(attempt.firstLine) and \(all[1].firstLine))")
+            } else if let later = byOrder[attempt.order]?.first(where: { $0.repeatsWithAnotherDate(attempt) }) {
+                note(
+                    .changedDate,
+                    "\(name) was paid as \(attempt.id) \(moment(of: payment)), and line \(later.firstLine) has it "
+                        + "as \(later.id)")
             } else if let line = attempt.lines[.failed] {
                 // The id may belong to another order, and this one was refused for that.
                 guard believers[payment.id]?.contains(where: { $0.order != attempt.order }) != true else { continue }

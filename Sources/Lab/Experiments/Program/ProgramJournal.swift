@@ -15,6 +15,11 @@ struct ProgramJournal {
 
         var ledgerID: String { "\(id.transaction)" }
         var firstLine: Int { lines.values.min() ?? 0 }
+
+        func repeatsWithAnotherDate(_ first: Attempt) -> Bool {
+            firstLine > first.firstLine && id.reference == first.id.reference
+                && id.transaction.day != first.id.transaction.day
+        }
     }
 
     /// The amount that one line gives for a payment.

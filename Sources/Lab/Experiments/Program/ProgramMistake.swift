@@ -4,6 +4,7 @@ package enum ProgramMistake: String, CaseIterable, Sendable {
     case wrongLine = "wrong line in the journal"
     case nothingSent = "nothing sent"
     case paidTwice = "order paid twice"
+    case changedDate = "order sent again with another date"
     case believedFailed = "believed failed, but paid"
     case believedPaid = "believed paid, but not paid"
     case unknownToProgram = "paid, but unknown to the program"
@@ -26,6 +27,9 @@ package enum ProgramMistake: String, CaseIterable, Sendable {
         case .paidTwice:
             "A new id is a new payment. Store one id with the order before you send it, and retry under that id "
                 + "until it is accepted or rejected"
+        case .changedDate:
+            "The date is a part of the id. The gateway refuses only some such payments, and not those with a number "
+                + "as their reference. Store the whole id with the order before you send it"
         case .believedFailed:
             "A time-out, half a response, a broken connection, 202, 429, 5xx and the 404 of a look-up are no rejection: "
                 + "the payment may be made. Send the same request again, or cancel the id, until the status is "

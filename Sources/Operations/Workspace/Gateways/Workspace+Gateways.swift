@@ -13,6 +13,7 @@ extension Workspace {
     package var gatewayDirectory: String { "\(root)/gateway" }
     /// All gateways of this machine share it, unless they use PostgreSQL.
     package var messageDirectory: String { "\(gatewayDirectory)/messages" }
+    package var ratesInForce: String { "\(gatewayDirectory)/rates-in-force.csv" }
     package func inbox(ofGateway number: Int) -> String { "\(gatewayDirectory)/inbox-\(number).sqlite" }
     package func requestLog(ofGateway number: Int) -> String { logFile(of: "gateway-\(number)-requests") }
 

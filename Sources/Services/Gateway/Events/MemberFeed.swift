@@ -183,11 +183,25 @@ final class MemberFeed: Sendable {
                 Inbox.Batch(
                     for: members, shard: batch.shard, ordinals: ordinals, lines: lines,
                     gapsThrough: gapsThrough, epoch: epoch), generation: start.generation)
+            if batch.mayHaveGaps { try? await noteWholeWindows() }
             if isFront { continue }
             let reached = try await owner.inbox.coverage(of: members).oldest
             if zip(reached, state.withLock { $0.front }).allSatisfy(>=) { return }
         }
         throw CancellationError()
+    }
+
+    /// The sooner this follows a gap, the fewer statements are refused.
+    private func noteWholeWindows() async throws {
+        try await owner.inbox.noteWholeWindows(of: participants) { [client] shard in
+            let firstOpen = try await client.openDays(of: shard)?.lowerBound ?? .none
+            let now = try await client.send(WindowRequest())
+            // The last day that the shard may have forgotten had closed when the third day after it began.
+            let forgotten = firstOpen.before(UInt16(client.topology.retainedDays) + 1)
+            let end = client.topology.calendar.start(
+                of: BusinessDay(forgotten.rawValue + UInt16(Limits.maximumOpenDays)))
+            return firstOpen != .none && now.cutOffAt >= end ? now.windows.open : now.windows.open.next
+        }
     }
 
     /// Stores the signings and ends of the members' agreements, but no end of an agreement that nobody has signed.
@@ -238,6 +252,7 @@ final class MemberFeed: Sendable {
     /// Copies closed reports to the inbox, so that statements can be checked as long as their events stay. A kept
     /// report also says that the inbox has followed the cluster past its window.
     private func keepReports() async throws {
+        try await noteWholeWindows()
         var missing: [(shard: ShardID, members: [ParticipantID], windows: Range<UInt32>)] = []
         for (shard, members) in Dictionary(grouping: participants, by: client.topology.slots.home) {
             let closed = try await client.report(of: shard, window: .zero).closed.rawValue

@@ -60,6 +60,7 @@ final class Exchanges: GatewayPart {
         let wait = try call.wait()
         let client = try call.member(id.transaction.instructing).client
         let end = ContinuousClock.now + wait
+        let isNew = try call.confirmsNew()
         let order = try call.body(WalletOrder.self)
         let scanned = try await bills.verified(order.code, for: id.transaction)
         let code = scanned.code
@@ -84,7 +85,7 @@ final class Exchanges: GatewayPart {
         let claimed = try await bills.refusing {
             try await client.claimBill(of: scanned, for: unclaimed.record, wait: wait)
         }
-        let submission = try Submission(claimed, unclaimed.message, key: key)
+        let submission = try Submission(claimed, unclaimed.message, key: key).confirmedAsNew(isNew)
         return try await response(for: submitter.submit(submission, wait: wait), until: end)
     }
 

@@ -73,7 +73,7 @@ struct ISO20022Requests: GatewayPart {
         var requests = RequestCounts()
         for route in routes { requests.add(route.creditor) }
         let submissions = try zip(transfers, routes).map {
-            try submission($0, along: $1, timeout: requests.timeout(of: $1.creditor))
+            try submission($0, along: $1, timeout: requests.timeout(of: $1.creditor)).confirmedAsNew(call.confirmsNew())
         }
         try Self.requireDistinct(submissions, paths: transfers.map(\.path))
         try await refuse(submissions, because: transfers.map(\.wrongIBAN), call)
@@ -214,6 +214,8 @@ struct ISO20022Requests: GatewayPart {
                 let isUnpaid = problem.payment.map { $0.status == .rejected || ($0.record.kind == .refund) != isRefund }
                 status = TransactionStatus(
                     isUnpaid == true ? .rejected : .pending, because: MessageError(.duplicate, problem.detail))
+            case .failure(let problem) where problem.code == .possibleDuplicate:
+                status = TransactionStatus(.pending, because: MessageError(.duplicate, problem.detail))
             case .failure(let problem) where problem.code == .referenceCollision:
                 status = TransactionStatus(.rejected, because: MessageError(problem))
             case .failure(let problem):

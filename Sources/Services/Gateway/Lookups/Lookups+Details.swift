@@ -26,6 +26,7 @@ extension Lookups {
         return await zip(guided(views), names).map { view, name in
             var view = view
             if let original = view.record.refund.flatMap({ originals[$0.original] }) { view.refunds(original) }
+            view.markUnlessVerified(for: party)
             if let original = view.record.notice?.recalled.flatMap({ originals[$0] }) { view.recalls(original) }
             if let id = view.message?.notice?.answers, let request = originals[id.transaction] { view.refuses(request) }
             view.declineReason = name.flatMap { reasons[$0] }.flatMap { try? JSON.decode(from: $0) }
@@ -36,7 +37,10 @@ extension Lookups {
     /// Adds the details to the payment of a reply. If a store fails, returns the payment without them, because the
     /// caller needs the outcome most.
     func described(_ view: PaymentView, for party: ParticipantID) async -> PaymentView {
-        (try? await described([view], for: party)[0]) ?? view
+        if let described = try? await described([view], for: party)[0] { return described }
+        var view = view
+        view.markUnlessVerified(for: party)
+        return view
     }
 
     /// The same for the payments of a reply to many.
@@ -86,6 +90,8 @@ extension Lookups {
     }
 
     /// The accepted payments and the notices among `ids`, as far as the inbox or the cluster has them.
+    ///
+    /// - Throws: while the cluster fails to reply, but only for `longestFailure`. Later events must not wait for ever.
     private func payments(_ ids: Set<TransactionID>, of party: ParticipantID) async throws -> [TransactionID:
         PaymentView]
     {
@@ -94,9 +100,20 @@ extension Lookups {
         // The inbox follows each shard by itself, so it may have a refund before its original.
         let missing = ids.subtracting(lines.map(\.payment.id)).map { FetchRequest($0) }
         if !missing.isEmpty, let client = members[party]?.client {
-            for case .success(let reply) in await client.send(all: missing) {
-                if let record = reply.payment { lines.append(PaymentNotification(reply.decision, record)) }
+            var failure: ClientError?
+            for result in await client.send(all: missing) {
+                switch result {
+                case .success(let reply): lines += reply.payment.map { [PaymentNotification(reply.decision, $0)] } ?? []
+                case .failure(let error): if error.isTransient { failure = error }
+                }
             }
+            try Task.checkCancellation()
+            let now = context.clock()
+            let since = failingSince.withLock { times in
+                times[party] = failure == nil ? nil : times[party] ?? now
+                return times[party] ?? now
+            }
+            if let failure, now.milliseconds < since.milliseconds + Self.longestFailure { throw failure }
         }
         return Dictionary(try await views(of: lines).map { ($0.record.id, $0) }) { first, _ in first }
     }

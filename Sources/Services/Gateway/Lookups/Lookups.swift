@@ -14,6 +14,10 @@ final class Lookups: GatewayPart {
     /// The last accepted refunds that went through this gateway. Its inbox may not have them yet.
     private let newRefunds = Mutex<[(line: PaymentNotification, until: ContinuousClock.Instant)]>([])
     private static let mostRefunds = 1_000
+    /// Since when all look-ups of a member's originals have failed.
+    let failingSince = Mutex<[ParticipantID: WallTime]>([:])
+    /// In milliseconds. After so long, an original that cannot be read counts as not found.
+    static let longestFailure: UInt64 = 300_000
 
     init(context: GatewayContext) {
         self.context = context

@@ -2,6 +2,7 @@ import NIOCore
 import NIOHTTP1
 import SuanpanClearingModel
 import SuanpanClient
+import SuanpanDigests
 import SuanpanGatewayModel
 import SuanpanGatewayStore
 import SuanpanHTTP
@@ -91,7 +92,8 @@ final class Batches: GatewayPart {
         let confirmed = try call.number("confirm", in: 0...Batch.maximumRows) ?? 0
         let wait = try call.wait()
         let client = try call.member(debtor).client
-        let batch = try await read(batch: Array(call.request.body.readableBytesView), of: debtor, with: client)
+        var batch = try await read(batch: Array(call.request.body.readableBytesView), of: debtor, with: client)
+        if batch.rows.contains(where: \.isNumbered) { batch.paddedLengths = try await paddedLengths(of: debtor) }
         guard let open = try await openDays(of: client.topology.slots.home(of: debtor)) else {
             throw Problem(.unavailable, "the cluster has no open business day yet: upload the file again")
         }
@@ -112,14 +114,16 @@ final class Batches: GatewayPart {
             let detail = "nothing was sent: to pay these rows again, add confirm=\(review.repeats.count) to the query"
             throw Problem(.possibleDuplicate, detail, in: review.repeats)
         }
-        try await announce(batch, views.indices.filter { !views[$0].isFinal }, after: past)
+        if hasOpenRows { try await keepPaddedLengths(of: batch) }
 
         var problems: [Int: Problem.Code] = [:]
         for start in stride(from: 0, to: views.count, by: Self.portion) {
             let rows = batch.rows[start...].prefix(Self.portion)
-            let submissions = rows.indices.map { index in
-                var submission = rows[index].submission
-                submission.isStored = !views[index].isFinal
+            // The review has judged the messages that it has seen. Another upload may have stored more since.
+            let submissions = rows.map { row in
+                var submission = row.submission
+                submission.orderSequences = batch.orderSequences(of: row)
+                submission.harmlessMessages = past.messages
                 return submission
             }
             let results = await submitter.submit(submissions, wait: wait)
@@ -162,9 +166,8 @@ final class Batches: GatewayPart {
 
     private struct Past {
         var history = Batch.History()
-        /// What was looked up in the store, and what was found.
-        var sequences: [UInt64] = []
-        var keys: Set<MessageKey> = []
+        /// What was found in the store.
+        var messages: Set<Digest> = []
     }
 
     /// Each source has gaps. The inbox lags, and may have been lost. The cluster keeps few days. The store knows what
@@ -222,8 +225,7 @@ final class Batches: GatewayPart {
                 }
             }
             for (id, trace) in traces { past.history[id.sequence, default: [:]][id.day] = trace }
-            past.sequences += sequences
-            past.keys.formUnion(keys)
+            past.messages.formUnion(keys.map(\.digest))
         }
         return past
     }
@@ -239,26 +241,25 @@ final class Batches: GatewayPart {
         return keys
     }
 
-    /// Stores the messages of the open rows, and then looks for others that are new. So of two gateways that get the
-    /// same file with different dates at once, at least one sees the other before it pays.
-    private func announce(_ batch: Batch, _ open: [Int], after past: Past) async throws {
-        for start in stride(from: 0, to: open.count, by: Self.portion) {
-            let part = open[start...].prefix(Self.portion).map { batch.rows[$0].submission }
-            try await messages.put(part.map { ($0.name, $0.bytes) })
-        }
-        let own = Set(batch.rows.map(\.id))
-        let keys = try await storedKeys(of: batch.debtor, past.sequences)
-        guard keys.allSatisfy({ own.contains($0.id) || past.keys.contains($0) }) else {
-            throw Problem(.tooManyRequests, "nothing was sent: somebody is sending the same references. Preview again")
-        }
-    }
-}
+    // MARK: - Leading zeros
 
-extension Call {
-    /// A query parameter with one of a few values. The first is the default.
-    func choice(_ name: String, of values: [String]) throws -> String {
-        let value = query(name) ?? values[0]
-        if values.contains(value) { return value }
-        throw Problem(parameter: name, "give one of \(values.joined(separator: ", "))")
+    /// A spreadsheet saves the reference `00123` as `123`. So the store keeps the lengths of a debtor's references that
+    /// have leading zeros, and a later upload looks for each number in these spellings too.
+    private func paddedLengths(of debtor: ParticipantID) async throws -> Set<Int> {
+        let most = (MessageStore.keptDays + 5) * 36
+        return try await Set(messages.values(under: Self.lengthPrefix(debtor), limit: most).joined().map(Int.init))
     }
+
+    private func keepPaddedLengths(of batch: Batch) async throws {
+        var bindings: [Binding] = []
+        for (day, rows) in Dictionary(grouping: batch.rows, by: \.id.day) {
+            bindings += Set(rows.compactMap(\.paddedLength)).map { length in
+                let name = Self.lengthPrefix(batch.debtor) + "\(length) \(day.compactText)".utf8
+                return Binding([name], to: [UInt8(length)], day: day)
+            }
+        }
+        _ = try await messages.bind(bindings, for: batch.debtor)
+    }
+
+    private static func lengthPrefix(_ debtor: ParticipantID) -> [UInt8] { Array("padded \(debtor) ".utf8) }
 }

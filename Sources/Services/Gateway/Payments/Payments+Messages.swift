@@ -30,7 +30,8 @@ extension Payments {
         guard parties.contains(where: { call.members[$0 ?? .none] != nil }) else {
             throw Problem(.forbidden, "this gateway serves no party of this payment")
         }
-        guard await messageDays(for: [id.transaction]).contains(id.transaction.day) else {
+        if id.transaction.day > messageDays.upperBound { _ = await dayLimit(for: [id.transaction]) }
+        guard messageDays.contains(id.transaction.day) else {
             throw Problem(.invalid, parameter: "id", "the store takes no messages of this business day")
         }
         if let problem = notices.chargeQuota(for: message) { throw problem }

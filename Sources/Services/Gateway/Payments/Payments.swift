@@ -24,12 +24,16 @@ final class Payments: GatewayPart {
 
     /// `PUT /v1/payments/{id}`
     func pay(_ call: Call) async throws -> HTTPResponse {
-        try await HTTPResponse(only: pay(call.item(PaymentOrder.self), for: call, wait: call.wait()))
+        try await HTTPResponse(
+            only: pay(call.item(PaymentOrder.self), for: call, areNew: call.confirmsNew(), wait: call.wait()))
     }
 
     /// `POST /v1/payments`
     func payMany(_ call: Call) async throws -> HTTPResponse {
-        try await call.respondToItems(within: context.transactions) { await pay($0, for: call, wait: $1) }
+        let areNew = try call.confirmsNew()
+        return try await call.respondToItems(within: context.transactions) {
+            await pay($0, for: call, areNew: areNew, wait: $1)
+        }
     }
 
     /// An order that must claim a bill, find a merchant or replace a failed payment before it is submitted.
@@ -37,12 +41,15 @@ final class Payments: GatewayPart {
         let id: PaymentID
         let order: PaymentOrder
         let client: SuanpanClient
+        let isNew: Bool
     }
 
-    private func pay(_ items: [BulkRequest.Item<PaymentOrder>], for call: Call, wait: Duration) async -> [PaymentResult]
+    /// - Parameter areNew: whether the sender has confirmed that they are no duplicates.
+    private func pay(_ items: [BulkRequest.Item<PaymentOrder>], for call: Call, areNew: Bool, wait: Duration) async
+        -> [PaymentResult]
     {
         var results = [PaymentResult](awaiting: items.count)
-        let (direct, indirect) = check(items, for: call, refusingIn: &results)
+        let (direct, indirect) = check(items, for: call, areNew: areNew, refusingIn: &results)
         if indirect.values.isEmpty {
             results.place(await submitter.submit(direct.values, wait: wait), at: direct.positions)
             return results
@@ -60,10 +67,9 @@ final class Payments: GatewayPart {
     /// It is not inlined, because an async function would allocate its large local values for each request.
     @inline(never)
     private func check(
-        _ items: [BulkRequest.Item<PaymentOrder>], for call: Call, refusingIn results: inout [PaymentResult]
-    )
-        -> (direct: Positioned<Submission>, indirect: Positioned<IndirectOrder>)
-    {
+        _ items: [BulkRequest.Item<PaymentOrder>], for call: Call, areNew: Bool,
+        refusingIn results: inout [PaymentResult]
+    ) -> (direct: Positioned<Submission>, indirect: Positioned<IndirectOrder>) {
         var direct = Positioned<Submission>()
         var indirect = Positioned<IndirectOrder>()
         var requests = RequestCounts()
@@ -81,11 +87,11 @@ final class Payments: GatewayPart {
                     order.authorisationTimeout = requests.timeout(of: order.askedBank(of: id))
                 }
                 if order.creditor != nil, order.resumes == nil {
-                    var submission = try order.submission(id, key: key)
+                    var submission = try order.submission(id, key: key).confirmedAsNew(areNew)
                     submission.objection = objection(to: order, as: id)
                     direct.append(submission, at: position)
                 } else {
-                    indirect.append(IndirectOrder(id: id, order: order, client: client), at: position)
+                    indirect.append(IndirectOrder(id: id, order: order, client: client, isNew: areNew), at: position)
                 }
             } catch {
                 results[position] = .failure(Problem(error))
@@ -119,7 +125,7 @@ final class Payments: GatewayPart {
                 one.order.creditor == nil
                 ? try await bills.submission(one.id, toMerchant: one.order, with: one.client, wait: wait)
                 : try one.order.submission(one.id, key: key)
-            submission = try await keepingTokens(submission, with: one.client)
+            submission = try await keepingTokens(submission, with: one.client).confirmedAsNew(one.isNew)
             return (
                 submission, try await submit(submission, with: one.client, wait: orders.count == 1 ? end - .now : .zero)
             )
@@ -160,7 +166,7 @@ final class Payments: GatewayPart {
         let id = try call.id()
         let wait = try call.wait()
         let client = try call.member(id.transaction.instructing).client
-        let submission = try call.body(AgreementOrder.self).submission(id, key: key)
+        let submission = try call.body(AgreementOrder.self).submission(id, key: key).confirmedAsNew(call.confirmsNew())
         return try await HTTPResponse(submit(submission, with: client, wait: wait))
     }
 
@@ -211,6 +217,7 @@ final class Payments: GatewayPart {
     /// Voids a payment. This works without the message store, so a sender can always resolve a payment in doubt.
     private func void(_ id: PaymentID, with client: SuanpanClient, wait: Duration) async throws -> PaymentView {
         let record = Instruction.queryOrVoid(id.transaction)
+        if let problem = await dayLimit(for: [record.id]).problem(with: record.id) { throw problem }
         let decision = try await client.end(with: [record], within: wait)[0].get()
         guard let decision, decision.outcome != .voided, decision.outcome?.isKept == true else {
             return PaymentView(record, decision, message: nil, id: id)

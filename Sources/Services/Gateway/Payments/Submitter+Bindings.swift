@@ -60,9 +60,9 @@ extension Submitter {
             let paid = try await paidOnOtherDays(own.map { submissions[$0] }, by: sender)
             for position in own { if let other = paid[ids[position]] { object(at: position, to: other) } }
             let positions = own.filter { paid[ids[$0]] == nil }
-            // An id of a closed day, or of one that is too far ahead to be sent, must not use up its references.
+            // An id of a closed day, or of one that is not open yet, must not use up its references.
             let first = own.contains { ids[$0].day < today } ? try await firstOpenDay(of: sender) : .none
-            let last = await messageDays(for: ids).upperBound
+            let last = await dayLimit(for: ids).last
             var bindings = positions.map { position in
                 var binding = Binding(names[position], to: ids[position].value, day: ids[position].day)
                 binding.isProbe = ids[position].day < first || ids[position].day > last

@@ -8,7 +8,7 @@ import SuanpanSQL
 /// The one way of all payments and notices to the cluster, whatever their format, and however many a request has.
 ///
 /// ```
-///  requests ──▶ group: check agreements ──▶ sync messages ──▶ submit ──▶ each request: wait for authorisers
+///  requests ──▶ group: check agreements ──▶ sync new messages ──▶ submit ──▶ each request: wait for authorisers
 /// ```
 final class Submitter: GatewayPart {
     /// What the submissions of a group have in common. So none fails or waits because of another's shard, day, share
@@ -62,8 +62,8 @@ final class Submitter: GatewayPart {
     func send(_ submissions: [Submission], wait: Duration) async -> [PaymentResult] {
         let end = ContinuousClock.now + wait
         var results = [PaymentResult](awaiting: submissions.count)
-        let days = await messageDays(for: submissions.lazy.map(\.record.id))
-        let parts = parts(of: submissions, on: days, wait: wait, refusingIn: &results)
+        let limit = await dayLimit(for: submissions.lazy.map(\.record.id))
+        let parts = parts(of: submissions, within: limit, wait: wait, refusingIn: &results)
         await results.place(parts) { await self.submit($1, in: $0, until: end) }
         return results
     }
@@ -73,20 +73,20 @@ final class Submitter: GatewayPart {
     /// It is not inlined, because an async function would allocate its large local values for each request.
     @inline(never)
     private func parts(
-        of submissions: [Submission], on days: ClosedRange<BusinessDay>, wait: Duration,
+        of submissions: [Submission], within limit: DayLimit, wait: Duration,
         refusingIn results: inout [PaymentResult]
     ) -> [Group: Positioned<Submission>] {
         let slots = reader.topology.slots
         let tenant = Tenant.current
+        let firstDay = messageDays.lowerBound
         var parts: [Group: Positioned<Submission>] = [:]
         for (position, submission) in submissions.enumerated() {
             let id = submission.record.id
             // A record is sent only after its message is stored, and the store takes only some days.
-            if id.day < days.lowerBound {
+            if id.day < firstDay {
                 results[position] = .failure(.dayExpired)
-            } else if id.day > days.upperBound {
-                results[position] =
-                    submission.objection.map { .failure($0) } ?? .success(PaymentView(submission, .dayNotOpen))
+            } else if let problem = limit.problem(with: id) {
+                results[position] = .failure(problem)
             } else if cardNetworks.contains(id.debtor), let problem = cardProblem(in: submission.message) {
                 results[position] = .failure(problem)
             } else {
@@ -126,12 +126,11 @@ final class Submitter: GatewayPart {
         return results
     }
 
-    /// Adds the objections of the agreements, and syncs the messages of the submissions that have none.
+    /// Adds the objections of agreements and duplicates, and syncs the messages of the submissions that have none.
     func store(_ submissions: [Submission]) async -> (checked: [Submission], failure: Problem?) {
-        let checked = await checkingAgreements(of: submissions)
+        var checked = await checkingAgreements(of: submissions)
         do {
-            try await messages.put(
-                checked.compactMap { $0.objection != nil || $0.isStored ? nil : ($0.name, $0.bytes) })
+            try await storeMessages(of: &checked)
         } catch {
             return (checked, Problem(error))
         }
@@ -259,11 +258,4 @@ extension SuanpanClient {
             }
         }
     }
-}
-
-extension Decision {
-    /// For a record that is not sent, because its day is far ahead.
-    fileprivate static let dayNotOpen = Decision(
-        outcome: .dayNotOpen, status: .decided, slot: 0, window: .zero, index: .zero, shard: .directory,
-        ledgerTime: .zero)
 }

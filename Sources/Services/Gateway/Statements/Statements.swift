@@ -97,6 +97,14 @@ struct Statements: GatewayPart {
     /// `GET /v1/statements/{participant}/{window}`
     func statement(_ call: Call, format: String) async throws -> HTTPResponse {
         let statement = try await statement(of: call.participant(call.parameters[0]), window: call.window())
+        // A sponsored participant has no cash of its own.
+        let (party, window) = (statement.participant, statement.window)
+        if party.sponsor == nil, try await !inbox.hasAllCash(of: party, in: window) {
+            throw Problem(
+                .expired,
+                "window \(window) may lack deposits and withdrawals: it began before the events that this gateway has "
+                    + "of participant \(party). Ask a gateway that has served you for longer, or its operator")
+        }
         let writer = StatementWriter(statement, format: try await self.format(format, of: statement), in: self)
         var response = HTTPResponse("", type: writer.format.type)
         if format == "csv" {

@@ -109,6 +109,15 @@ struct ArchiveFolder: Sendable {
         try FileStore.makeDirectory(name.isEmpty ? path : self[name], mode: 0o777, in: path)
     }
 
+    /// Closes the parts of the archive that every user can read, as release 0.1.0 has left them. The folder itself may
+    /// be one that others use too. The Parquet files keep their modes, because a query hashes each changed file again.
+    func makePrivate() {
+        for name in ["payments", "windows", "directory", "lost", "schema", "cases.json"] {
+            var old = stat()
+            if stat(self[name], &old) == 0, old.st_mode & 0o007 != 0 { chmod(self[name], old.st_mode & 0o7700) }
+        }
+    }
+
     func remove(_ name: String) throws {
         if status(name) != nil { try FileManager.default.removeItem(atPath: self[name]) }
     }

@@ -52,6 +52,7 @@ package final class ArchiveWriter: Sendable {
         guard let stored = FeedCursor(progress.cursor), stored.cluster == start.cluster else {
             throw Failure(.archive, "\(path) has the archive of another cluster: move it, or give --archive")
         }
+        folder.makePrivate()
         let gaps = try folder.load([Gap].self, from: "gaps") ?? []
         state.withLock { $0 = (stored, progress.checked, gaps) }
         // A crash came between these parts and their cursor. The feed sends their outcomes again.
