@@ -7,8 +7,9 @@ import SuanpanWire
 
 extension ClusterTopology {
     /// The days that a shard keeps, or may open, while it takes payments of this day.
-    package func days(keptBeside day: BusinessDay) -> ClosedRange<BusinessDay> {
-        day.before(UInt16(retainedDays) + 1)...day.next.next
+    package func days(keptBeside day: BusinessDay, at now: WallTime) -> ClosedRange<BusinessDay> {
+        let isAfterOpenDay = calendar.openDays(at: now).lowerBound != day
+        return day.before(UInt16(retainedDays) + (isAfterOpenDay ? 1 : 0))...day.next.next
     }
 }
 

@@ -145,7 +145,7 @@ struct PayCommand: PaymentRetry {
     /// Refuses a text reference that stands for the same order under another date, unless this id has an outcome.
     private func requireNewOrder(_ payment: Instruction, as id: PaymentID, with client: SuanpanClient) async throws {
         guard id.check != nil else { return }
-        let days = client.topology.days(keptBeside: payment.id.day)
+        let days = client.topology.days(keptBeside: payment.id.day, at: Clocks.wall())
         let others = (days.lowerBound.rawValue...days.upperBound.rawValue).compactMap {
             PaymentID(
                 debtor: payment.id.debtor, instructing: payment.id.instructing, day: BusinessDay($0),

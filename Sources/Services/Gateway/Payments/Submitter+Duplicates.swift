@@ -14,12 +14,14 @@ import SuanpanProducts
 /// A refused try stores nothing. So a stored message has passed this check, and its retries are always sent.
 extension Submitter {
     /// Syncs the messages of the submissions that have no objection, or gives them one as possible duplicates.
+    /// All have the same sender, shard and day.
     func storeMessages(of submissions: inout [Submission]) async throws {
         var waiting = submissions.indices.filter { submissions[$0].objection == nil }
+        let days = reader.topology.days(keptBeside: submissions[0].record.id.day, at: context.clock())
         while !waiting.isEmpty {
             let rivals = try await messages.put(
                 waiting.map { (submissions[$0].name, submissions[$0].bytes) },
-                unless: waiting.map { search(for: submissions[$0]) })
+                unless: waiting.map { submissions[$0].search(on: days) })
             let held = rivals.sorted { $0.key < $1.key }.map { (position: waiting[$0.key], rivals: $0.value) }
             if held.isEmpty { return }
             let judged = try await judging(held.map { (submissions[$0.position], $0.rivals) })
@@ -28,14 +30,7 @@ extension Submitter {
         }
     }
 
-    private func search(for submission: Submission) -> RivalSearch? {
-        if submission.orderSequences.isEmpty { return nil }
-        return RivalSearch(
-            days: reader.topology.days(keptBeside: submission.record.id.day), sequences: submission.orderSequences,
-            harmless: submission.harmlessMessages)
-    }
-
-    /// Gives each submission an objection, or lets it pass its rivals. All have the same sender and shard.
+    /// Gives each submission an objection, or lets it pass its rivals.
     private func judging(_ held: [(submission: Submission, rivals: [MessageKey])]) async throws -> [Submission] {
         var stored = try await messages.get(held.flatMap { [$0.submission.name] + $0.rivals })[...]
         var submissions = held.map(\.submission)
@@ -63,6 +58,12 @@ extension Submitter {
             for (position, _) in suspects { submissions[position].objection = Problem(error) }
         }
         return submissions
+    }
+}
+
+extension Submission {
+    fileprivate func search(on days: ClosedRange<BusinessDay>) -> RivalSearch? {
+        orderSequences.isEmpty ? nil : RivalSearch(days: days, sequences: orderSequences, harmless: harmlessMessages)
     }
 }
 
