@@ -8,8 +8,9 @@ import SuanpanWire
 extension ClusterTopology {
     /// The days that a shard keeps, or may open, while it takes payments of this day.
     package func days(keptBeside day: BusinessDay, at now: WallTime) -> ClosedRange<BusinessDay> {
-        let isAfterOpenDay = calendar.openDays(at: now).lowerBound != day
-        return day.before(UInt16(retainedDays) + (isAfterOpenDay ? 1 : 0))...day.next.next
+        let isFirstOpen = calendar.openDays(at: now).lowerBound == day
+        let isOver = day < calendar.day(at: now)
+        return day.before(UInt16(retainedDays) + (isFirstOpen ? 0 : 1))...(isOver ? day.next.next : day.next)
     }
 }
 
