@@ -114,7 +114,9 @@ extension RealProcesses {
         // A refused debit does not become the only payment that may replace the failed one.
         let resumes = #""resumes": "\#(failed)", "#
         #expect(try debit(6, resumes) == "agreementEnded")
-        #expect(try institution.debit(7, at: 20, under: "79", #""authorisedBy": "nobody", \#(resumes)"#) == "accepted")
+        #expect(try institution.debit(7, at: 20, under: "79", #""authorisedBy": "nobody", \#(resumes)"#) == "invalid")
+        let order = #"{"authorisedBy": "nobody", \#(resumes)"amount": "100", \#(institution.parties)}"#
+        #expect(try institution.put("/v1/payments/\(institution.id(8, at: 20))", order).body.contains("accepted"))
     }
 
     @Test func onlyTheEndOfASignedAgreementCounts() async throws {
@@ -137,7 +139,8 @@ extension RealProcesses {
                 .notice(notice, id: client.newID(debtor: institution, instructing: institution)))
         }
         try eventually("the end") { try bank.statuses() == ["ended"] }
-        #expect(try cluster.addToGateway(3).debit(1, at: 20, under: "79", #""authorisedBy": "nobody", "#) == "accepted")
+        let unsigned = try cluster.addToGateway(3).debit(1, at: 20, under: "79", #""authorisedBy": "nobody", "#)
+        #expect(unsigned == "invalid", "it is unknown, and not ended")
     }
 
     @Test func aWalletBindsAForeignCardAndPaysAbroad() throws {
@@ -163,7 +166,7 @@ extension RealProcesses {
 }
 
 extension GatewayCaller {
-    private var parties: String {
+    fileprivate var parties: String {
         #""currency": "CNY", "debtor": {"account": "tok_visitor"}, "creditor": {"participant": \#(participant)}"#
     }
 

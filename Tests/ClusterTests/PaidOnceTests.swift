@@ -76,9 +76,8 @@ extension RealProcesses {
         try run("oversight", "report", "--out", "\(out)/report")
         try run(
             "oversight", "trace", "\(payment.id)", "--accounts", "\(out)/accounts.csv", "--extracts", "\(out)/banks")
-        try run("audit", "--lost", "\(out)/lost.txt")
         try run("qr", "make", "--wallet", "3001", "--out", "\(out)/code.svg")
-        #expect(try FileManager.default.contentsOfDirectory(atPath: out).count == 6)
+        #expect(try FileManager.default.contentsOfDirectory(atPath: out).count == 5)
         #expect(try openFiles(in: out) + openFiles(in: archive) == [])
 
         // The next export closes an archive that an earlier release has left open.
@@ -91,6 +90,7 @@ extension RealProcesses {
         let cluster = try LocalCluster.up(nodes: 1, shards: 1, "--replicas", "1")
         defer { cluster.end() }
         try cluster.mustRun(["oversight", "export", "--once"])
+        try cluster.down()
         try cluster.mustRun(["cluster", "purge"])
         #expect(!cluster.text(".gitignore").isEmpty, "Git must not take the archive")
         try cluster.mustRun(["oversight", "sql", "SELECT 1"])
