@@ -25,7 +25,10 @@ extension RealProcesses {
         let stopped = ["blockedByAuthority", "RR04", "none"]
 
         #expect(try block("add", "20", "--account", "0012-345678").contains("applied by every shard"))
-        #expect(try pay() == stopped && pay(from: "7") == ["accepted"])
+        #expect(try pay() == stopped && pay(from: "12345678") == stopped && pay(from: "7") == ["accepted"])
+        let lifted = try cluster.mustRun(["oversight", "block", "remove", "20", "--account", "12345678"])
+        #expect(lifted.error.contains("0012345678 stays blocked"), "\(lifted)")
+        #expect(try pay() == stopped && pay(from: "12345678") == ["accepted"])
         let token = try #require(try block("list").split(separator: "\n").last?.split(separator: " ")[1])
         let file = "\(cluster.root)/blocks.csv"
         try block("list", "--csv").write(toFile: file, atomically: true, encoding: .utf8)

@@ -131,12 +131,16 @@ extension RealProcesses {
         let home = try #require(cluster.submit(Payment(sequence: 1)).json["shard"] as? Int)
         let node = try cluster.awaitLeader(of: home)
         try cluster.kill(.node(node))
-        let suspended = try cluster.mustRun(["participants", "set", "17", "--status", "suspended"])
-        #expect(suspended.error.contains("not yet in use in shard \(home)"), "\(suspended)")
+        let changes = [
+            ["participants", "set", "17", "--status", "suspended"],
+            ["oversight", "block", "add", "18", "--token", "5"],
+        ]
+        for change in try changes.map(cluster.start) { try change.wait().expect(2, "not yet in use in shard \(home)") }
         let waiting = try (2...6).map { try cluster.start(["pay", "--json"] + Payment(sequence: $0).arguments) }
         try cluster.restart(.node(node))
         for outcome in try waiting.map({ try $0.wait() }) {
             #expect((outcome.json["outcome"] as? String).map { $0 != "accepted" } == true, "\(outcome)")
         }
+        for change in changes { try cluster.mustRun(change) }
     }
 }

@@ -87,8 +87,8 @@ struct ObjectionTests {
     func aSponsorPassesNoBlockAtItsIndirectParticipant(role: String) throws {
         let network = try TestNetwork()
         defer { network.end() }
-        let (bank, payee) = try (XMLBank(caller: network.gateway(as: 3001)), network.gateway(as: 20))
-        let sponsor = role == "CdtrAgt" ? 20 : 3001
+        let (bank, payee) = try (XMLBank(caller: network.gateway(as: 3001)), network.gateway(as: 21))
+        let sponsor = role == "CdtrAgt" ? 21 : 3001
         let small = sponsored(1, by: UInt32(sponsor))
         try network.change([.participant(small)])
         var name = "<BICFI>HILLCNBJ</BICFI>"
@@ -97,9 +97,9 @@ struct ObjectionTests {
         }
         func id(_ number: Int) -> String { bank.caller.id(XMLBank.uetr(number)) }
         func status(_ number: Int, wait: Int = 0) throws -> String {
-            let transfer = bank.transfer("T\(number)", uetr: number, to: 20)
+            let transfer = bank.transfer("T\(number)", uetr: number, to: 21)
                 .replacing(agent(role, sponsor), with: "<\(role)><FinInstnId>\(name)</FinInstnId></\(role)>")
-                .replacing("<Dbtr>", with: agent("InstgAgt", 3001) + agent("InstdAgt", 20) + "<Dbtr>")
+                .replacing("<Dbtr>", with: agent("InstgAgt", 3001) + agent("InstdAgt", 21) + "<Dbtr>")
                 .replacing("</Dbtr>", with: "</Dbtr><DbtrAcct><Id><Othr><Id>62220001</Id></Othr></Id></DbtrAcct>")
             return try bank.read(bank.caller.post("/v1/iso20022?wait=\(wait)", bank.pacs008(transfer)).body, "TxSts")
         }
@@ -110,7 +110,7 @@ struct ObjectionTests {
         func approve(_ number: Int) throws -> String? {
             try payee.put("/v1/payments/\(id(number))/authorisation", #"{"approved": true}"#).result
         }
-        // No participant has this BIC yet.
+        // No participant has this BIC yet, and no gateway knows that there is a sponsor.
         for number in 1...2 {
             try eventually("the reservation") { try status(number) == "PDNG" && outcome(number) == .reserved }
         }

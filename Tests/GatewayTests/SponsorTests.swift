@@ -111,10 +111,23 @@ struct SponsorTests {
         }
     }
 
+    @Test func aSponsorIsNotPaidForABankThatNobodyRecognises() throws {
+        defer { network.end() }
+        let names = [
+            "<Nm>Hill</Nm>", "<LEI>529900T8BM49AURSDO55</LEI>", "<BICFI>ELSECNBJ</BICFI>", "<Othr><Id>7</Id></Othr>",
+            "<BICFI>ELSECNBJ</BICFI><ClrSysMmbId><MmbId>402100000017</MmbId></ClrSysMmbId>",
+        ]
+        for (number, name) in names.enumerated() {
+            #expect(try payer.send(pacs008(number, to: name)) == "200 RJCT AGNT", "\(name)")
+            #expect(try payer.send(pacs008(number + 10, to: name, through: 3002)) == "200 ACSP", "it sponsors nobody")
+        }
+        try pay(pacs008(20, to: "<BICFI>TESTCNBJ020</BICFI><Nm>Test</Nm>"), 20, approvedBy: sponsor)
+    }
+
     @Test func aRetryAfterAChangeOfTheDirectoryIsPaidOnce() throws {
         defer { network.end() }
         let name = "<BICFI>HILLCNBJ</BICFI>"
-        try pay(pacs008(1, to: name), 1, approvedBy: sponsor)
+        #expect(try payer.send(pacs008(1, to: name)) == "200 RJCT AGNT")
         try setBIC()
         // A new gateway has the new directory at once.
         let later = try XMLBank(caller: network.gateway(as: 3001, number: 3))
@@ -124,12 +137,11 @@ struct SponsorTests {
         #expect(try later.read(sent.reply().body, "TxSts") == "ACSP")
 
         try network.block("62220001", at: smallID.rawValue)
-        for number in 1...2 {
-            for bank in [payer, later] {
-                #expect(try bank.send(pacs008(number, to: name)) == "200 ACSP")
-                #expect(try bank.send(bank.pacs028([original(number) + agent("InstdAgt", 20)])) == "200 ACSP")
-            }
+        for bank in [payer, later] {
+            #expect(try bank.send(pacs008(1, to: name)).hasPrefix("200 RJCT"))
+            #expect(try bank.send(pacs008(2, to: name)) == "200 ACSP")
+            #expect(try bank.send(bank.pacs028([original(2) + agent("InstdAgt", 20)])) == "200 ACSP")
         }
-        #expect(try network.debits(of: 3001) == 200)
+        #expect(try network.debits(of: 3001) == 100)
     }
 }

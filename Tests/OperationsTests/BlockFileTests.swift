@@ -7,7 +7,7 @@ struct BlockFileTests {
     private let key = AccountKey()
 
     private func read(_ text: String) throws -> [AccountBlock] {
-        try BlockFile.read(Array(text.utf8), file: "blocks.csv") { key }
+        try BlockFile.read(Array(text.utf8), file: "blocks.csv") { key }.map(\.block)
     }
 
     @Test func tokensInEveryFormAndTheListReadAgain() throws {
@@ -40,5 +40,34 @@ struct BlockFileTests {
     func noErrorRepeatsAnAccount(text: String, reason: String) throws {
         let error = try #require(throws: DirectoryFile.ImportError.self) { try read(text) }
         #expect(error.description.contains(reason) && !error.description.contains("345678"), "\(error)")
+    }
+
+    /// Each case has the rows of a file, the blocks before it, its changes, and the spellings that stay blocked.
+    @Test(
+        arguments: [
+            ("0532013000,paying", [], ["0532013000 paying", "532013000 paying"], []),
+            ("05-32 0,both", [], ["05320 both", "5320 both"], []),
+            ("53,both 0X1,both 000,both", [], ["53 both", "0X1 both", "000 both", "0 both"], []),
+            ("053,paying 0053,receiving", [], ["053 paying", "0053 receiving", "53 both"], []),
+            ("053,paying", ["53 receiving"], ["053 paying", "53 both"], []),
+            ("053,paying", ["53 both"], ["053 paying"], []),
+            ("053,both 53,lifted", ["53 both"], ["53 lifted", "053 both"], ["053"]),
+            ("053,lifted", ["053 both", "53 both"], ["053 lifted"], ["53"]),
+            ("53,lifted 053,lifted", ["053 both", "53 both"], ["53 lifted", "053 lifted"], []),
+        ] as [(String, [String], [String], [String])])
+    func aBlockCoversTheNumberWithoutItsZeros(rows: String, before: [String], changes: [String], staying: [String])
+        throws
+    {
+        func block(_ text: String) -> AccountBlock {
+            let (participant, words) = (ParticipantID(17), text.split(separator: " "))
+            let scope = AccountBlock.Scope.allCases.first { "\($0)" == words[1] }!
+            return AccountBlock(
+                participant: participant, account: key.token(of: "\(words[0])", at: participant), scope: scope)
+        }
+        let lines = rows.matches(of: /\S[^,]*,\w+/).map { "17,\($0.0)\n" }
+        let file = Array(("participant,accountNumber,scope\n" + lines.joined()).utf8)
+        let plan = try BlockPlan(BlockFile.read(file, file: "blocks.csv") { key }, present: before.map(block)) { key }
+        #expect(plan.changes == changes.map(block))
+        #expect(plan.remarks.compactMap { $0.firstMatch(of: /^(\d+) stays/).map { "\($0.1)" } } == staying)
     }
 }

@@ -112,9 +112,12 @@ package struct AgentDirectory: Sendable {
     private var owners: [String: Set<ParticipantID>] = [:]
     /// The currencies of participants, as far as they are known. An organisation has one BIC for all its participants.
     package var currencies: [ParticipantID: UInt16] = [:]
+    /// The participants that are known to sponsor another one.
+    package var sponsors: Set<ParticipantID>
 
     package init(_ profiles: [ParticipantProfile]) {
         self.profiles = Dictionary(profiles.map { ($0.participant, $0) }) { first, _ in first }
+        sponsors = Set(profiles.compactMap(\.participant.sponsor))
         for profile in profiles {
             for identifier in profile.identifiers + (profile.memberID.isEmpty ? [] : [":\(profile.memberID)"]) {
                 owners[identifier, default: []].insert(profile.participant)
@@ -145,14 +148,22 @@ package struct AgentDirectory: Sendable {
     /// The one participant of this sponsor that the agent names. The BIC of an unknown branch counts for its head
     /// office. `nil` if the agent may be the sponsor itself.
     package func participant(_ agent: Agent, sponsoredBy sponsor: ParticipantID) -> ParticipantID? {
-        var fitting = participants(agent)
-        if let bic = agent.bic, fitting.isEmpty, owners[bic] == nil {
-            var headOffice = agent
-            headOffice.bic = String(bic.prefix(8))
-            fitting = participants(headOffice)
-        }
+        let fitting = participants(orHeadOffices: agent)
         let sponsored = fitting.filter { $0.sponsor == sponsor }
         return sponsored.count == 1 && !fitting.contains(sponsor) ? sponsored.first : nil
+    }
+
+    /// Whether the agent may be a participant of this sponsor, under a name, an LEI or a BIC that the directory lacks.
+    package func mayBeSponsored(_ agent: Agent, by sponsor: ParticipantID) -> Bool {
+        sponsors.contains(sponsor) && !participants(orHeadOffices: agent).contains(sponsor)
+    }
+
+    private func participants(orHeadOffices agent: Agent) -> Set<ParticipantID> {
+        let fitting = participants(agent)
+        guard let bic = agent.bic, fitting.isEmpty, owners[bic] == nil else { return fitting }
+        var headOffice = agent
+        headOffice.bic = String(bic.prefix(8))
+        return participants(headOffice)
     }
 
     /// Whether one of the agent's identifiers names another participant, and not this one too. The BIC of an unknown

@@ -117,30 +117,15 @@ extension Batch {
         return nil
     }
 
-    /// Whether the token is that of the row's account, with any number of leading zeros. An IBAN has at most 34
-    /// characters, and no account number is longer.
+    /// Whether the token is that of the row's account, with any number of leading zeros.
     private func isAccount(_ token: UInt64, of row: Row) -> Bool {
-        let record = row.submission.record
-        if token == record.creditorAccount { return true }
-        let account = (row.submission.message.creditor?.account ?? "").filter { $0.isLetter || $0.isNumber }
-        let number = account.withoutLeadingZeros
-        return account.isDigits
-            && (number.count...max(number.count, 34)).contains {
-                key.token(of: number.withLeadingZeros(length: $0), at: record.creditor) == token
-            }
+        let (record, account) = (row.submission.record, row.submission.message.creditor?.account ?? "")
+        return token == record.creditorAccount
+            || account.zeroSpellings.contains { key.token(of: $0, at: record.creditor) == token }
     }
 
     private func sequence(_ row: Row, _ spelling: String, _ attempt: Int) -> UInt64 {
         (spelling, attempt) == (row.reference, row.attempt)
             ? row.id.sequence : id(spelling, attempt: attempt, day: .none).transaction.sequence
     }
-}
-
-extension String {
-    var isDigits: Bool { !isEmpty && utf8.allSatisfy { (0x30...0x39).contains($0) } }
-
-    /// As a spreadsheet saves it. A text that is no number stays.
-    var withoutLeadingZeros: String { isDigits ? String(dropLast().drop { $0 == "0" } + suffix(1)) : self }
-
-    fileprivate func withLeadingZeros(length: Int) -> String { String(repeating: "0", count: length - count) + self }
 }

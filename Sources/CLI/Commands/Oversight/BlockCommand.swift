@@ -34,14 +34,24 @@ struct BlockedAccountOptions: ParsableArguments {
     // In a column of SQL, half of all tokens begin with a minus.
     @Option(parsing: .unconditional, help: "The account's token, as alerts and traces show it.") var token: String?
 
-    func block(_ scope: AccountBlock.Scope) async throws -> AccountBlock {
+    func order(_ scope: AccountBlock.Scope) async throws -> BlockOrder {
         guard (account == nil) != (token == nil) else { throw Failure.usage("give either --account or --token") }
         let id = try await participant.id(in: location.workspace)
         guard let token = try account?.token(at: id, in: location.workspace) ?? token.flatMap(BlockFile.token) else {
             throw Failure.usage(
                 "--token: give a number other than 0, or 0x and 16 digits; an account goes into --account")
         }
-        return AccountBlock(participant: id, account: token, scope: scope)
+        return BlockOrder(AccountBlock(participant: id, account: token, scope: scope), number: account?.text)
+    }
+}
+
+extension Workspace {
+    /// Sets and lifts blocks, and names the other spellings that this concerns.
+    fileprivate func apply(_ orders: [BlockOrder], beside present: [AccountBlock], _ output: OutputOptions) async throws
+    {
+        let plan = try BlockPlan(orders, present: present) { try accountKey() }
+        for remark in plan.remarks { Terminal.note(remark) }
+        try await apply(plan.changes.map { .block($0) }, output)
     }
 }
 
@@ -49,6 +59,8 @@ struct BlockAdd: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "add", abstract: "Block an account, or change what its block stops.",
         discussion: """
+            A number with leading zeros is also blocked without them, as a spreadsheet saves it.
+
             Example:
               suanpan oversight block add 17 --account 0099887766 --scope paying
             """)
@@ -57,9 +69,12 @@ struct BlockAdd: AsyncParsableCommand {
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
-        let block = try await target.block(scope.scope)
-        Terminal.note("blocking token \(block.account.tokenText) at participant \(block.participant)")
-        try await target.location.workspace.apply([.block(block)], output)
+        let workspace = target.location.workspace
+        let order = try await target.order(scope.scope)
+        let client = try workspace.admin.asOperator()
+        defer { client.close() }
+        Terminal.note("blocking token \(order.block.account.tokenText) at participant \(order.block.participant)")
+        try await workspace.apply([order], beside: client.blocks(), output)
     }
 }
 
@@ -67,6 +82,8 @@ struct BlockRemove: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "remove", abstract: "Lift the block of an account.",
         discussion: """
+            It lifts only the spelling that you give, and names those with more or fewer leading zeros that stay blocked.
+
             Example:
               suanpan oversight block remove 17 --account 0099887766
             """)
@@ -75,7 +92,8 @@ struct BlockRemove: AsyncParsableCommand {
 
     func run() async throws {
         let workspace = target.location.workspace
-        let change = try await target.block(.lifted)
+        let order = try await target.order(.lifted)
+        let change = order.block
         let client = try workspace.admin.asOperator()
         defer { client.close() }
         // Otherwise a typing error would look like a lifted block.
@@ -83,7 +101,7 @@ struct BlockRemove: AsyncParsableCommand {
         guard present.contains(where: { $0.participant == change.participant && $0.account == change.account }) else {
             throw Failure(.notFound, "this account is not blocked: 'suanpan oversight block list' shows those that are")
         }
-        try await workspace.apply([.block(change)], output)
+        try await workspace.apply([order], beside: present, output)
     }
 }
 
@@ -139,7 +157,8 @@ struct BlockImport: AsyncParsableCommand {
 
     func run() async throws {
         let workspace = location.workspace
-        let blocks = try BlockFile.read(path: file) { try workspace.accountKey() }
+        let orders = try BlockFile.read(path: file) { try workspace.accountKey() }
+        let blocks = orders.map(\.block)
         let client = try workspace.admin.asOperator()
         defer { client.close() }
         // A long file takes several requests, so the directory alone would refuse only a part of it.
@@ -151,7 +170,6 @@ struct BlockImport: AsyncParsableCommand {
         let summary = "\((blocks.count - lifted.count).counted("block")) to set, \(lifted.count.grouped) to lift"
         if blocks.isEmpty { return output.render(DirectoryResult(), text: summary) }
         output.remark(summary)
-        // Lifted blocks make room for the others.
-        try await workspace.apply((lifted + blocks.filter { $0.scope != .lifted }).map { .block($0) }, output)
+        try await workspace.apply(orders, beside: client.blocks(), output)
     }
 }

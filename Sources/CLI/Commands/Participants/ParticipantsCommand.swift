@@ -44,8 +44,8 @@ extension Workspace {
         try await report(admin.change(changes), output)
     }
 
-    /// Waits until every shard uses a version of the directory, and prints the result. The command has succeeded even
-    /// if a shard is behind.
+    /// Waits until every shard uses a version of the directory, and prints the result. If a shard is behind, the
+    /// exit code says so: a script must not take a bank for suspended, or an account for blocked, before it is.
     func report(
         _ version: DirectoryVersion, isChanged: Bool? = nil, differences: [String]? = nil, _ output: OutputOptions
     ) async throws {
@@ -59,7 +59,8 @@ extension Workspace {
         guard let behind else { return }
         Terminal.note(
             "not yet in use in \(behind): a shard fetches the change once it has a leader. "
-                + "See 'suanpan cluster status'")
+                + "See 'suanpan cluster status', and repeat this command until it exits with 0")
+        throw ExitCode(ExitStatus.unknown)
     }
 }
 

@@ -7,11 +7,11 @@ import SuanpanText
 /// ignored, so that a file may have a reason, or the figures of a trace.
 package enum BlockFile {
     /// - Parameter key: is called only if the file has account numbers.
-    package static func read(path: String, key: () throws -> AccountKey) throws -> [AccountBlock] {
+    package static func read(path: String, key: () throws -> AccountKey) throws -> [BlockOrder] {
         try read(try TopologyFile.readBytes(path, what: "file of blocks"), file: path, key: key)
     }
 
-    package static func read(_ bytes: [UInt8], file: String, key: () throws -> AccountKey) throws -> [AccountBlock] {
+    package static func read(_ bytes: [UInt8], file: String, key: () throws -> AccountKey) throws -> [BlockOrder] {
         var errors: [FileError] = []
         let table = CSVTable(
             bytes: bytes, known: ["participant", "accountToken", "accountNumber", "scope"], hasComments: true,
@@ -27,7 +27,7 @@ package enum BlockFile {
             errors.append(FileError(line: 1, reason: "there is no column '\(typed)': did you mean 'scope'?"))
         }
         let key = hasNumbers ? try key() : nil
-        var blocks: [AccountBlock] = []
+        var orders: [BlockOrder] = []
         var lines: [String: Int] = [:]
         for row in table.rows {
             var reader = RowReader(header: table.columns, fields: row)
@@ -37,10 +37,10 @@ package enum BlockFile {
             if let earlier = lines.updateValue(row[0].line, forKey: DirectoryFile.key(.block(block))) {
                 errors.append(row[0].error("the same account is already in line \(earlier)"))
             }
-            blocks.append(block)
+            orders.append(BlockOrder(block, number: table.columns["accountNumber"].map { row[$0].text }))
         }
         guard errors.isEmpty else { throw DirectoryFile.ImportError(file: file, errors: errors) }
-        return blocks
+        return orders
     }
 
     /// Tokens are hexadecimal, because a spreadsheet would round a number.

@@ -47,6 +47,7 @@ actor AgentCache {
             var agents = AgentDirectory(try await gateway.reader.profiles())
             // A node tells the currency of a participant only to its own certificate.
             let members = gateway.members
+            agents.sponsors.formUnion(members.keys.compactMap(\.sponsor))
             for participant in agents.namesakes {
                 agents.currencies[participant] = try await members[participant]?.client.position(of: participant)
                     .currency

@@ -119,6 +119,10 @@ struct ISO20022Requests: GatewayPart {
             let advice = "\(role) is a participant itself: name it as \(rightRole), in a new transaction"
             return TransferRoute(sender: sender, detour: Reason(code: "AGNT", text: advice))
         }
+        if creditor == nil, let bank = transfer.creditorAgent, agents.mayBeSponsored(bank, by: receiver) {
+            let advice = "InstdAgt is a sponsor: name CdtrAgt as the directory does, in a new transaction"
+            return TransferRoute(sender: sender, detour: Reason(code: "AGNT", text: advice))
+        }
         return TransferRoute(sender: sender, creditor: creditor ?? receiver)
     }
 
