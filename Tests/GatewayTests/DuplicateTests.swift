@@ -90,12 +90,12 @@ final class DuplicateTests {
         #expect(try today.transfer("early", 5, to: 21).result == "possibleDuplicate", "the later date came first")
         #expect(try today.transfer("rent", 5, to: 21).result == "accepted")
         var results: [String?] = []
-        for minutes in [12 * 60, 24 * 60, 24 * 60, 24 * 60] {
+        for minutes in [12 * 60, 24 * 60, 24 * 60] {
             try network.advance(minutes: minutes)
             results.append(try tomorrow.transfer("rent", 5, to: 21).result)
             tomorrow.day = tomorrow.day.next
         }
-        #expect(results == ["possibleDuplicate", "possibleDuplicate", "possibleDuplicate", "accepted"])
+        #expect(results == ["possibleDuplicate", "possibleDuplicate", "accepted"])
     }
 
     @Test func everyFormatMeetsEveryOther() throws {

@@ -102,13 +102,12 @@ struct RaftPaceTests {
         let slow = SlowGroup(RaftOperationTests.busy(5))
         slow.syncTimes = [4: .seconds(1), 5: .seconds(3_600)]
         for node in [1, 2] as [UInt32] { slow.group.crash(replica(node)) }
-        for node in [4, 5] as [UInt32] { slow.group.act(replica(node)) { raft, _, _ in raft.defers = true } }
-        slow.run(.seconds(10)) { slow.group[3].role == .candidate }
+        slow.group.deliver(
+            RaftMessage(group: slow.group[3].group, from: replica(1), to: replica(3), term: Term(1), body: .timeoutNow))
         slow.run(.milliseconds(100))
-        let term = slow.group[3].term
         slow.group.restart(replica(2))
         let isElected = slow.run(.seconds(3)) { slow.hasReadyLeader }
-        #expect(isElected && slow.group.leader == replica(3) && slow.group[3].term == term)
+        #expect(isElected && slow.group.leader == replica(3) && slow.group[3].term == Term(2))
     }
 
     @Test("a transfer to a target whose disk has just stalled fails, and the leader goes on")
