@@ -1,5 +1,6 @@
 import Foundation
 import SuanpanClearingModel
+import SuanpanClient
 import Testing
 
 /// Everyday slips with commands.
@@ -29,8 +30,8 @@ extension RealProcesses {
         #expect(try cluster.position(of: 17).debits == 5 * 5_200 + 5_300)
     }
 
-    @Test func payAsksTheBankAboutEveryAgreement() throws {
-        let cluster = try LocalCluster.up(nodes: 1, shards: 1, gateways: 1, "--replicas", "1")
+    @Test func payAsksTheBankAboutEveryAgreement() async throws {
+        let cluster = try LocalCluster.up(shards: 1, gateways: 1)
         defer { cluster.end() }
         try cluster.addToGateway(1)
         _ = try cluster.startBanks("--latency", "0", "--decline", "0")
@@ -47,6 +48,16 @@ extension RealProcesses {
         try cluster.mustRun(["agreement", "end", "17-1-\(number)"])
         try debit("--agreement", number).expect(1, "agreementMissing")
         #expect(try cluster.position(of: 17).debits == 100)
+
+        // A debit that was made without its bank keeps its outcome.
+        let client = try await cluster.connect(as: 1)
+        defer { client.close() }
+        var unasked = Instruction(
+            id: Payment(sequence: 1).id, kind: .agreementDebit, amount: 5_200, currency: 156, creditor: ParticipantID(1)
+        )
+        unasked.agreement = 78
+        #expect(try await client.pay(unasked).outcome == .accepted)
+        try cluster.run(["pay", "--agreement", "78"] + Payment(sequence: 1).arguments).expect(0, "accepted")
     }
 
     @Test func noOtherUserCanReadWhatCommandsWriteAboutPayments() throws {
@@ -76,6 +87,7 @@ extension RealProcesses {
         try run("oversight", "report", "--out", "\(out)/report")
         try run(
             "oversight", "trace", "\(payment.id)", "--accounts", "\(out)/accounts.csv", "--extracts", "\(out)/banks")
+        try "old".write(toFile: "\(out)/code.svg", atomically: false, encoding: .utf8)
         try run("qr", "make", "--wallet", "3001", "--out", "\(out)/code.svg")
         #expect(try FileManager.default.contentsOfDirectory(atPath: out).count == 5)
         #expect(try openFiles(in: out) + openFiles(in: archive) == [])

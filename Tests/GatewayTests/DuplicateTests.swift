@@ -134,6 +134,25 @@ final class DuplicateTests {
         #expect(try network.debits(of: 3001) == 2 * 16 * 100)
     }
 
+    @Test func aRefusedTransactionKeepsNoneOfItsReferences() throws {
+        func send(_ uetr: String, by caller: GatewayCaller) throws -> String {
+            let bank = XMLBank(caller: caller)
+            let transfer = bank.transfer("TX1", uetr: 1, to: 3002).replacing(
+                "<UETR>\(XMLBank.uetr(1))</UETR>", with: uetr)
+            return try bank.send(bank.pacs008(transfer))
+        }
+        #expect(try send("", by: today) == "200 ACSP")
+        #expect(try send("", by: tomorrow) == "202 PDNG AM05")
+        #expect(try send("<UETR>\(XMLBank.uetr(2))</UETR>", by: tomorrow) == "200 ACSP")
+    }
+
+    @Test func aPaddedReferenceIsFoundWithoutItsStoredLength() throws {
+        #expect(try today.transfer("00123", 100, to: 3002).result == "accepted")
+        let file =
+            "date,reference,creditor,account,name,amountDecimal\n\(tomorrow.day.compactText),123,3002,66,Li,1.00\n"
+        #expect(try tomorrow.post("/v1/batches", file).summary == "409 possibleDuplicate")
+    }
+
     @Test(arguments: [1, 2]) func ofTwoTriesAtOnceExactlyOneIsSent(secondGateway: Int) throws {
         var other = try network.gateway(as: 3001, number: secondGateway)
         other.day = tomorrow.day

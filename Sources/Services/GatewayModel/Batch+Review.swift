@@ -75,6 +75,12 @@ extension Batch {
         return review
     }
 
+    /// The references of the first numbered rows with each number of leading zeros: their lengths, by their sequences.
+    package var sampleLengths: [UInt64: Int] {
+        let padded = rows.lazy.filter(\.isNumbered).prefix(10).flatMap { $0.reference.zeroSpellings.dropFirst() }
+        return Dictionary(padded.map { (id($0, attempt: 1, day: .none).transaction.sequence, $0.count) }) { $1 }
+    }
+
     /// The row's reference, and what it was before a spreadsheet has removed its leading zeros, or will be after that.
     private func spellings(of row: Row) -> [String] {
         guard row.isNumbered else { return [row.reference] }

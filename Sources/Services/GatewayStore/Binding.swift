@@ -70,6 +70,17 @@ package struct Binding: Sendable {
         return values
     }
 
+    static func delete(_ bindings: ArraySlice<Binding>, from database: any Database) throws {
+        try database.transaction {
+            for binding in bindings {
+                for name in binding.names {
+                    try database.run(
+                        "DELETE FROM bindings WHERE name = $1 AND value = $2", .bytes(name), .bytes(binding.value))
+                }
+            }
+        }
+    }
+
     /// Returns whether more may be left.
     static func deleteSome(before day: BusinessDay, from database: any Database) throws -> Bool {
         let some = "SELECT name FROM bindings WHERE day < $1 LIMIT 2000"

@@ -139,6 +139,13 @@ package final class MessageStore: Sendable {
         return rivals
     }
 
+    /// Frees those of the bindings' names that have their values.
+    package func unbind(_ bindings: [Binding]) async throws {
+        for part in bindings.parts(of: Self.rowsOfStatement) {
+            try await writer.run { try Binding.delete(part, from: $0[.none]) }
+        }
+    }
+
     /// The stored size of a row, including an estimate for its key and its index.
     private static func size(of row: Row) -> Int { row.bytes.count + 128 }
     private static let bindingSize = 512

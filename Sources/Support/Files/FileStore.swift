@@ -72,6 +72,13 @@ package enum FileStore {
         try withFile(path, O_WRONLY | O_CREAT | O_TRUNC, mode: mode, to: "write") { _ = try $0.writeAll(content) }
     }
 
+    /// Closes a file or folder that every user can read. A missing one, a device, and another user's stay as they are.
+    package static func makePrivate(_ path: String) {
+        var old = stat()
+        guard stat(path, &old) == 0, [S_IFREG, S_IFDIR].contains(old.st_mode & S_IFMT) else { return }
+        if old.st_mode & 0o007 != 0 { chmod(path, old.st_mode & 0o7700) }
+    }
+
     /// Gives finished files their final names, durably: syncs each file, renames it, and then syncs the folders.
     ///
     /// - Throws: `notDurable` if the files have their new names, but a power loss could undo that.

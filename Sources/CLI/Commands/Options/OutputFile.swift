@@ -17,8 +17,9 @@ enum OutputFile {
         if code != 0 { throw Failure.usage("--\(flag) \(path) cannot be written: \(String(cString: strerror(code)))") }
     }
 
-    /// - Parameter isPublic: whether the text has no payment. Otherwise only its owner can read a new file.
+    /// - Parameter isPublic: whether the text has no payment. Otherwise other users cannot read the file.
     static func write(_ text: String, to path: String, isPublic: Bool = false) throws {
+        if !isPublic { FileStore.makePrivate(path) }
         try FileStore.write(Array(text.utf8), to: path, mode: isPublic ? 0o666 : 0o600)
     }
 }

@@ -109,7 +109,11 @@ struct PayCommand: PaymentRetry {
             }
         }
         // The ledger keeps no agreements, so only the bank can tell whether this one was signed, and still holds.
-        let needsBank = payment.kind == .agreementDebit && debtor != instructing
+        var needsBank = payment.kind == .agreementDebit && debtor != instructing
+        // The first try may have come from a program that does not ask.
+        if needsBank, id != nil, let first = try await client.payment(payment.id)?.instruction {
+            needsBank = first.authorisedBy == .debtor
+        }
         if needsBank, authoriseCreditor {
             throw Failure.usage("the debtor's bank authorises an agreementDebit: leave out --authorise-creditor")
         }
@@ -178,7 +182,7 @@ struct PayCommand: PaymentRetry {
             throw Failure.usage("the issuer authorises --card: leave out --authorise-creditor")
         }
         if authorise, authoriseCreditor { throw Failure.usage("give --authorise or --authorise-creditor, not both") }
-        if responseTimeout != nil, !authorise, !authoriseCreditor, agreement == nil {
+        if responseTimeout != nil, !authorise, !authoriseCreditor, agreement == nil, kind != .agreementDebit {
             throw Failure.usage("--response-timeout goes with --authorise or --authorise-creditor")
         }
     }

@@ -79,8 +79,7 @@ struct ISO20022Requests: GatewayPart {
         try await refuse(submissions, because: transfers.map(\.wrongIBAN), call)
         let names = zip(transfers, submissions).map { SenderNames($1.record.id.debtor).all(of: $0, in: messageID) }
         return try await statuses(
-            of: submitter.bound(submissions, to: names), transfers.map(\.identification), detours: routes.map(\.detour),
-            wait: wait)
+            of: submissions, boundTo: names, transfers.map(\.identification), detours: routes.map(\.detour), wait: wait)
     }
 
     /// Who pays whom in the ledger.
@@ -156,7 +155,7 @@ struct ISO20022Requests: GatewayPart {
         try await refuse(submissions, because: returns.map(\.wrongIBAN), call)
         let references = returns.map { Identification(transaction: $0.reference) }
         let names = submissions.map { [SenderNames($0.record.id.debtor).name(ofReturn: $0)] }
-        return try await statuses(of: submitter.bound(submissions, to: names), references, wait: wait)
+        return try await statuses(of: submissions, boundTo: names, references, wait: wait)
     }
 
     private func submission(_ refund: PaymentReturn, _ call: Call) async throws -> Submission {
@@ -195,9 +194,12 @@ struct ISO20022Requests: GatewayPart {
     }
 
     private func statuses(
-        of submissions: [Submission], _ references: [Identification], detours: [Reason?] = [], wait: Duration
+        of unbound: [Submission], boundTo names: [[[UInt8]]], _ references: [Identification], detours: [Reason?] = [],
+        wait: Duration
     ) async throws -> [TransactionStatus] {
+        let submissions = try await submitter.bound(unbound, to: names)
         var results = await submitter.submit(submissions, wait: wait)[...]
+        await submitter.unbindRefused(submissions, from: names, after: Array(results))
         var detours = detours[...]
         var undecided: [Problem] = []
         let statuses = zip(submissions, references).map { submission, identification in

@@ -93,7 +93,7 @@ final class Batches: GatewayPart {
         let wait = try call.wait()
         let client = try call.member(debtor).client
         var batch = try await read(batch: Array(call.request.body.readableBytesView), of: debtor, with: client)
-        if batch.rows.contains(where: \.isNumbered) { batch.paddedLengths = try await paddedLengths(of: debtor) }
+        if batch.rows.contains(where: \.isNumbered) { batch.paddedLengths = try await paddedLengths(for: batch) }
         guard let open = try await openDays(of: client.topology.slots.home(of: debtor)) else {
             throw Problem(.unavailable, "the cluster has no open business day yet: upload the file again")
         }
@@ -245,9 +245,14 @@ final class Batches: GatewayPart {
 
     /// A spreadsheet saves the reference `00123` as `123`. So the store keeps the lengths of a debtor's references that
     /// have leading zeros, and a later upload looks for each number in these spellings too.
-    private func paddedLengths(of debtor: ParticipantID) async throws -> Set<Int> {
+    ///
+    /// Neither release 0.1.0 nor a payment in JSON stores a length. So the first rows are tried in every spelling.
+    private func paddedLengths(for batch: Batch) async throws -> Set<Int> {
         let most = (MessageStore.keptDays + 5) * 36
-        return try await Set(messages.values(under: Self.lengthPrefix(debtor), limit: most).joined().map(Int.init))
+        let kept = try await messages.values(under: Self.lengthPrefix(batch.debtor), limit: most).joined().map(Int.init)
+        let samples = batch.sampleLengths
+        let found = try await storedKeys(of: batch.debtor, Array(samples.keys)).compactMap { samples[$0.id.sequence] }
+        return Set(kept + found)
     }
 
     private func keepPaddedLengths(of batch: Batch) async throws {

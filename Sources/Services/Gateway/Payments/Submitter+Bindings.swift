@@ -81,6 +81,18 @@ extension Submitter {
         return submissions
     }
 
+    /// Frees the names of the submissions that were bound, and then refused as duplicates. They count for nothing.
+    func unbindRefused(_ submissions: [Submission], from names: [[[UInt8]]], after results: [PaymentResult]) async {
+        let refused = submissions.indices.filter { position in
+            guard submissions[position].objection == nil, case .failure(let problem) = results[position] else {
+                return false
+            }
+            return problem.code == .possibleDuplicate
+        }
+        // A name that stays only refuses another transaction that has it.
+        try? await messages.unbind(refused.map { Binding(names[$0], to: submissions[$0].record.id.value, day: .none) })
+    }
+
     /// The inbox also knows a UETR or RtrId that was paid through another route, or before the store was lost.
     private func paidOnOtherDays(_ submissions: [Submission], by sender: ParticipantID) async throws
         -> [TransactionID: TransactionID]

@@ -113,8 +113,7 @@ struct ArchiveFolder: Sendable {
     /// be one that others use too. The Parquet files keep their modes, because a query hashes each changed file again.
     func makePrivate() {
         for name in ["payments", "windows", "directory", "lost", "schema", "cases.json"] {
-            var old = stat()
-            if stat(self[name], &old) == 0, old.st_mode & 0o007 != 0 { chmod(self[name], old.st_mode & 0o7700) }
+            FileStore.makePrivate(self[name])
         }
     }
 
