@@ -422,6 +422,21 @@ struct BackupTests {
         #expect(cluster.machines.contains { machine in shards.contains { machine.engine?.isBehindBackup($0) == true } })
     }
 
+    @Test("the mark of an entry without a time has that of the last data entry, which old images do not share")
+    func markOfAnElection() throws {
+        try runs.fill(1)
+        for _ in 1...2 { try runs.restart {} }
+        try runs.fill(1)
+        let (shard, node) = (ShardID(1), try #require(cluster.leader(of: ShardID(1))))
+        func reply(after index: UInt64) throws -> BackupReply {
+            let request = BackupRequest(to: node, shard: shard, mapNumber: .max, part: .entries(after: LogIndex(index)))
+            return try #require(send(request, to: node, as: .backup("b")))
+        }
+        let marks = try (1...reply(after: 0).applied.index.rawValue).map { try reply(after: $0).previous }
+        let times = marks.map(\.ledgerTime).drop { $0 == .zero }
+        #expect(Set(marks.map(\.term)).count >= 3 && times.count > 3 && Array(times) == times.sorted(), "\(times)")
+    }
+
     @Test("a cluster that was copied back is refused until it has begun an epoch")
     func copiedBack() throws {
         let (follower, disks) = (try follower(), cluster.machines.map { $0.disk.copy() })

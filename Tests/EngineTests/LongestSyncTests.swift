@@ -15,8 +15,9 @@ struct LongestSyncTests {
     mutating func memory() {
         #expect(sync(taking: 2_000, endingAt: 10) == 2_000)
         #expect(sync(taking: 1, endingAt: 10) == 2_000)
-        #expect(sync(taking: 1_500, endingAt: 12) == 1_500)
-        #expect(sync(taking: 1, endingAt: 12) == 1_500)
+        #expect(sync(taking: 1_000, endingAt: 12) == 2_000, "the waits for one disk vary twofold")
+        #expect(sync(taking: 1, endingAt: 12) == 2_000)
+        #expect(sync(taking: 900, endingAt: 14) == 900)
         #expect(sync(taking: 1, endingAt: 60) == 1)
     }
 }

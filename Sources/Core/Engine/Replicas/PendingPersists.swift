@@ -52,7 +52,12 @@ package struct LongestSync {
     package init() {}
 
     package mutating func add(_ latest: MonotonicTime.Span, now: MonotonicTime) {
-        // A wait of about the same length renews the memory. Otherwise a slow disk would seem quick now and then.
-        if latest * 2 >= wait || now - seenAt >= Self.memory { (wait, seenAt) = (latest, now) }
+        // The waits for one disk vary twofold, so one of about the same length renews the memory of the longest.
+        // Otherwise a slow disk would seem quicker now and then, and a leader would give way to it by chance.
+        if latest * 2 >= wait {
+            (wait, seenAt) = (max(wait, latest), now)
+        } else if now - seenAt >= Self.memory {
+            (wait, seenAt) = (latest, now)
+        }
     }
 }

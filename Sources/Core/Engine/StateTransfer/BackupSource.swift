@@ -145,12 +145,7 @@ extension Replicas {
         }
         let known = log.checkpoints(of: shard).map { ($0.index, $0.term) } + [log.start(of: shard)]
         reply.previous = LogEnd(shard, index: index, term: known.first { $0.0 == index }?.1 ?? .zero, ledgerTime: .zero)
-        let readFollowing: EntryReader = { [unowned self] previous, _ in
-            if let entry = previous.first {
-                let header = entry.kind == .data ? EntryHeader.peek(entry.payload.bytes) : nil
-                reply.previous.term = entry.term
-                reply.previous.ledgerTime = header?.ledgerTime ?? .zero
-            }
+        func readFollowing() {
             let respond: EntryReader = { entries, _ in
                 reply.term = entries.first?.term ?? .zero
                 let given = entries.prefix(Limits.maximumRecords).prefix {
@@ -161,10 +156,21 @@ extension Replicas {
             }
             readLog(shard, from: index.next, maxBytes: context.configuration.repairReplyBytes, then: respond)
         }
-        if index == .zero {
-            readFollowing([], nil)
-        } else {
-            readLog(shard, from: index, maxBytes: 1, then: readFollowing)
+        // A cluster on old images uses terms again, so only the ledger time tells its entry from the backup's. An
+        // entry without a time has that of the last data entry before it.
+        func readMark(at position: LogIndex) {
+            guard position > .zero, index - position < Self.mostEntriesWithoutTime else { return readFollowing() }
+            readLog(shard, from: position, maxBytes: 1) { entries, _ in
+                guard let entry = entries.first else { return readFollowing() }
+                if position == index { reply.previous.term = entry.term }
+                guard entry.kind == .data else { return readMark(at: position.previous) }
+                reply.previous.ledgerTime = EntryHeader.peek(entry.payload.bytes)?.ledgerTime ?? .zero
+                readFollowing()
+            }
         }
+        readMark(at: index)
     }
+
+    /// Each election and each change of members writes one such entry, and each costs a read.
+    private static let mostEntriesWithoutTime = 100
 }
