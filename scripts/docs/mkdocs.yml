@@ -91,7 +91,6 @@ nav:
       - concepts/performance.md
       - concepts/stability.md
       - concepts/limitations.md
-      - concepts/recovery-limitations.md
   - Reference:
       - reference/commands.md
       - reference/failures.md
