@@ -33,25 +33,10 @@ extension RealProcesses {
     @Test func twoProcessesMakeTwoIDsInOneMicrosecond() throws {
         let cluster = try LocalCluster.up(nodes: 1, shards: 1, "--replicas", "1")
         defer { cluster.end() }
-        let source = try cluster.file(
-            "frozen.c",
-            """
-            #include <sys/syscall.h>
-            #include <time.h>
-            #include <unistd.h>
-            int clock_gettime(clockid_t clock, struct timespec *time) {
-                if (clock != CLOCK_REALTIME) return (int)syscall(SYS_clock_gettime, clock, time);
-                *time = (struct timespec){\(time(nil)), 0};
-                return 0;
-            }
-            """)
-        let library = "\(cluster.root)/frozen.so"
-        let compiled = try cluster.launch(["sh", "-c", "clang -shared -fPIC -o \(library) \(source)"]).wait()
-        try #require(compiled.code == 0, "\(compiled)")
-        let pay = ["pay", "--debtor", "17", "--creditor", "2", "--amount", "1.00", "--dir", cluster.directory]
+        let now = time(nil)
         for _ in 1...2 {
-            let command = try ["/usr/bin/env", "LD_PRELOAD=\(library)", LocalCluster.binary()] + pay
-            try cluster.launch(command).wait().expect(0, "accepted")
+            try cluster.run(["pay", "--debtor", "17", "--creditor", "2", "--amount", "1.00"], withClockAt: now)
+                .expect(0, "accepted")
         }
         #expect(try cluster.position(of: 17).debits == 200)
     }

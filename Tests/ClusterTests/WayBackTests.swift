@@ -68,7 +68,8 @@ extension RealProcesses {
             try cluster.run("cluster", "status").out.contains("has jumped by 5")
         }
         let tomorrow = Payment(sequence: 1).id.day.next.next.compactText
-        let early = try cluster.run("pay", "--id", "17-1-\(tomorrow)-1", "--creditor", "2", "--amount", "1.00")
+        let pay = ["pay", "--id", "17-1-\(tomorrow)-1", "--creditor", "2", "--amount", "1.00"]
+        let early = try cluster.run(pay, withClockAt: time(nil) + 2 * 86_400)
         #expect(early.out.contains("dayNotOpen") && early.out.contains("run 'suanpan cluster up"), "\(early)")
         try cluster.upAgain()
         try cluster.awaitHealth("healthy: ", code: 0)
