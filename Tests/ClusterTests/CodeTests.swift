@@ -127,7 +127,7 @@ extension RealProcesses {
         let order = try String(
             decoding: JSONEncoder().encode(["amount": "250", "currency": "CNY", "code": open]), as: UTF8.self)
         let early = try other.put("/v1/payments/3002-3002-20991231-a", order)
-        #expect(early.status == 422 && early.body.contains("today"), "\(early)")
+        #expect(early.status == 422 && early.body.contains("not open yet"), "\(early)")
         for _ in 1...2 {
             let paid = try bank.put("/v1/payments/\(bank.id("bill"))", order)
             #expect(paid.json["status"] as? String == "accepted" && paid.json["bill"] as? String == "INV-3", "\(paid)")

@@ -13,7 +13,7 @@ struct GatewayConsentTests {
         let (old, late) = try (cluster.addToGateway(3), cluster.addToGateway(21))
         func debit(_ bank: Int, _ reference: Int, by caller: GatewayCaller, side: String = "nobody") throws -> String? {
             let order = """
-                {"amount": "20000", "currency": "CNY", "authorisedBy": "\(side)", "agreement": "1",
+                {"amount": "20000", "currency": "CNY", "authorisedBy": "\(side)",
                  "creditor": {"participant": \(caller.participant)}}
                 """
             return try caller.put("/v1/payments/\(bank)-\(caller.participant)-\(day)-\(reference)", order).json[

@@ -81,9 +81,9 @@ struct GatewayOutputTests {
         #expect(
             try payer.caller.put("/v1/payments/\(payer.caller.id("qr"))", money + #""code": "\#(code)"}"#).status == 200
         )
-        let debit = payer.caller.id("debit").replacing("3001-3001", with: "20-3")
+        let debit = payer.caller.id("debit")
         let terms = #""agreement": "4711", "authorisedBy": "nobody", "creditor": {"participant": 3002}}"#
-        #expect(try cluster.addToGateway(3).put("/v1/payments/\(debit)", money + terms).status == 200)
+        #expect(try payer.caller.put("/v1/payments/\(debit)", money + terms).status == 200)
         // Without --schemas the gateway passes on what it does not use. That must not spoil the creditor's statement.
         var junk = Self.transaction.replacing(">T<", with: ">junk<").replacing("<Strd>", with: "<Strd><No/>")
         for word in ["HILLCNBJ", "STDY", "SCOR", "2026-11-01"] { junk.replace(word, with: "wrong") }

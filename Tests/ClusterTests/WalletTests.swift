@@ -102,6 +102,7 @@ extension RealProcesses {
         try cluster.put("rates.csv", lines.joined(separator: "\n"))
         try wallet.post("/v1/quotes", body(["code": cluster.code(), "amount": "80000"])).expect(200, #""10000""#)
         #expect(cluster.text("logs/gateway-1.log").contains("line 4: this rate was changed or removed"))
+        try FileManager.default.removeItem(atPath: "\(cluster.path)/gateway/rates-in-force.csv")
         kill(old, SIGKILL)
         try eventually("a new gateway") { try wallet.get(path).status == 200 }
         #expect(try wallet.put(path, order).body == first)
