@@ -103,7 +103,7 @@ let sources: [Target] = [
     coldLibrary(
         "Operations/GatewayProcess", imports: "CMalloc", "Cards", "ClearingModel", "CommandSupport", "Configuration",
         "FX", "Faults", "Files", "Gateway", "GatewayStore", "HTTP", "ISO20022", "SQL", "Service", "SuanpanClient",
-        "TLS", "Text", "Workspace", "Logging", "ServiceLifecycle"),
+        "TLS", "Text", "Wire", "Workspace", "Logging", "ServiceLifecycle"),
 
     // Independent checks of the core.
     library("Verification/Audit", imports: "CChecksum", "ClearingModel", "Text"),

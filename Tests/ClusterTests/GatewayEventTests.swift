@@ -4,6 +4,24 @@ import Testing
 
 /// The gateway's events, stand-in, statements and store, through curl.
 extension RealProcesses {
+    @Test func whoeverWasAskedHearsOfACancellation() throws {
+        let cluster = try LocalCluster.up(nodes: 1, shards: 2, gateways: 1, "--replicas", "1")
+        defer { cluster.end() }
+        let (payer, bank) = (try cluster.gateway(as: 3001), try cluster.addToGateway(18))
+        var reader = EventReader(bank)
+        for reference in ["live", "missed"] {
+            #expect(try payer.transfer(reference, 100, to: 18, timeout: 300, wait: 0).status == 202)
+            #expect(try reader.next(1).map(\.summary) == ["authorisationRequest \(reference)"])
+            if reference == "live" {
+                #expect(try payer.put("/v1/payments/\(payer.id(reference))/cancellation").outcome == "voided")
+            } else {
+                try cluster.killGateway { try cluster.run("payment", "void", payer.id(reference)).expect(1, "voided") }
+            }
+            #expect(try reader.next(1).map(\.summary) == ["rejection \(reference)"])
+        }
+        try cluster.expectValidAudit()
+    }
+
     @Test func eventsAndStatementsSurviveTheLossOfTheInbox() throws {
         let cluster = try LocalCluster.up(nodes: 1, shards: 2, gateways: 1, "--replicas", "1")
         defer { cluster.end() }

@@ -126,7 +126,7 @@ extension GatewayCaller {
 }
 
 extension Child {
-    fileprivate func gatewayAddress() throws -> String {
+    func gatewayAddress() throws -> String {
         try awaitWhileRunning("the gateway") { error.contains("gateway_listening") }
         return "https://127.0.0.1:\(try #require(error.firstMatch(of: /\sport=(\d+)/)).1)"
     }

@@ -180,6 +180,21 @@ struct ProviderTests {
         #expect(try world.file.owed(in: 978) == 0 && world.file.unresolvedSince() == nil)
     }
 
+    /// After 30 days the provider sends a payout in place of the refund.
+    @Test(arguments: [1, 40])
+    func theRefundOfABlockedPayerStaysInTheProvidersBooks(days: Int) throws {
+        let source = try paid()
+        world.blockPayer(.receiving)
+        world.refund(775, of: source)
+        try world.run(days: days)
+        let exchange = try #require(try world.file.exchange(source.id))
+        #expect(exchange.state == .owed && exchange.debt?.amount == 100 && exchange.rejection == .blockedByAuthority)
+        #expect(try world.repaid(source) == 0 && world.file.owed(in: 978) == 100)
+        world.blockPayer(.lifted)
+        try world.run(days: 1)
+        #expect(try world.repaid(source) == 100 && world.file.owed(in: 978) == 0)
+    }
+
     /// The provider is killed when it sends a refund, and stays away for days.
     @Test(arguments: [false, true])
     func afterExpiredAnOperatorDecides(hasArrived: Bool) throws {

@@ -58,6 +58,7 @@ final class ProviderWorld {
             shard: ShardID(1), cluster: ClusterID(high: 1, low: 2), slots: SlotMap(shardCount: 1), shardCount: 1,
             calendar: ClearingCalendar(), options: LedgerOptions(products: products))
         entries = ledger.sequence
+        entries.version = .highest
         try Data().write(to: URL(filePath: directory.path + "/exchanges.sqlite"))
         store = try CountingStore(path: directory.path + "/exchanges.sqlite")
         for id in [Self.wallet, Self.receiver, Self.payer, Self.acquirer] { set(id, .active) }
@@ -86,6 +87,16 @@ final class ProviderWorld {
         entry { _ = $0.add(update) }
     }
 
+    /// Blocks the account from which the wallet pays.
+    func blockPayer(_ scope: AccountBlock.Scope) {
+        let (last, next) = (ledger.directoryCursor, DirectoryVersion(ledger.directoryCursor.rawValue + 1))
+        let row = BlockRow(number: 0, block: AccountBlock(participant: Self.wallet, account: 7, scope: scope))
+        let update = DirectoryUpdate(
+            after: last, through: next, newest: next, calendar: ClearingCalendar(), secret: testSecret,
+            participants: [], permissions: [], blocks: [Versioned(version: next, record: row)])
+        entry { _ = $0.add(update) }
+    }
+
     /// Reservations time out, and business days open and close.
     func pass(_ seconds: UInt64) {
         now = WallTime(rawValue: now.rawValue + seconds * 1_000_000)
@@ -106,6 +117,9 @@ final class ProviderWorld {
     func decide(_ record: Instruction) -> RecordResult {
         precondition(record.error == nil, "\(record)")
         let decision = entry { $0.append(record) }[0]
+        if record.kind == .queryOrVoid, let reserved = ledger.reservedPayment(record.id) {
+            return decide(reserved.cancelling)
+        }
         if ledger.isExpired(record.id.day) { return .expired }
         if decision.status == .needsDuplicateCheck, var first = decided[record.id] {
             first.decision.statusCode = SubmitStatus.duplicate.rawValue
@@ -136,11 +150,12 @@ final class ProviderWorld {
     /// - Parameter price: by default, the quote.
     @discardableResult
     func order(_ amount: UInt64, price: UInt64? = nil, id: TransactionID? = nil) throws -> Instruction {
-        let source = try Instruction.sourceLeg(
+        var source = try Instruction.sourceLeg(
             id ?? newID(of: Self.wallet),
             paying: price ?? rates.quote(amount: amount, from: from, to: to, at: now).price,
             currency: from, to: Self.receiver,
             for: ExchangeOrder(amount: amount, payee: Self.acquirer, provider: Self.payer), timeout: .seconds(10))
+        source.debtorAccount = 7
         decide(source)
         return source
     }

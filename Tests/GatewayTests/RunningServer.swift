@@ -69,7 +69,8 @@ final class RunningServer: Sendable {
         }
         let server = GatewayServer(
             service: service, hosts: ["127.0.0.1"], port: 0, adminPort: 0,
-            credentials: { running.state.withLock({ $0.credentials }) }, cluster: cluster, limits: limits,
+            credentials: .init(read: { running.state.withLock({ $0.credentials }) }), cluster: cluster,
+            limits: limits,
             log: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
         let task = Task {
             try await server.run { https, admin in running.state.withLock { $0.ports = (https, admin) } }

@@ -1,4 +1,4 @@
-// scripts/check/mutations.py adds this file to the simulator of its copy, which knows the version of version.toml.
+// scripts/check/mutations.py adds this file to the simulator of its copy, which also knows the version of version.toml.
 
 import Glibc
 import SuanpanClearingModel
@@ -30,7 +30,7 @@ struct Upgrade {
 
 /// The program on a machine.
 struct NodeProgram {
-    var version = ClusterVersion.released
+    var version = ClusterVersion.old
     /// The version for the next start; `nil` = it is drawn.
     var next: ClusterVersion?
     /// Whether the process has started on a disk that needs a newer program.
@@ -39,6 +39,10 @@ struct NodeProgram {
 }
 
 extension ClusterVersion {
+    /// The versions between which a world upgrades. `SUANPAN_UPGRADES` has the old one.
+    static let old = getenv("SUANPAN_UPGRADES").map { ClusterVersion(field: atoi($0)) } ?? .released
+    static var new: Self { old.next }
+
     /// Runs code as a program that knows no later version.
     func running<Result>(_ body: () -> Result) -> Result {
         let before = Self.highest
@@ -50,7 +54,7 @@ extension ClusterVersion {
 
 extension SimulatedClient {
     /// Every other client stays one version behind.
-    var version: ClusterVersion { number % 2 == 0 ? .released : .highest }
+    var version: ClusterVersion { number % 2 == 0 ? .old : .highest }
 }
 
 extension Machine {
@@ -62,7 +66,7 @@ extension Machine {
 
 extension World {
     private var shards: [ShardID] { topology.placements.map(\.shard) }
-    private var drawsVersions: Bool { ClusterVersion.highest == .invented && parameters.script == nil }
+    private var drawsVersions: Bool { ClusterVersion.highest == .new && parameters.script == nil }
     private var wantsUpgrade: Bool { upgrade.after.map { now >= safetyStart + $0 } ?? false }
 
     // MARK: Operators
@@ -72,7 +76,7 @@ extension World {
             machine.program.version = next
         } else if drawsVersions {
             let isOld = wantsUpgrade ? !isHealing && upgrade.random.oneIn(5) : upgrade.random.oneIn(2)
-            machine.program.version = isOld ? .released : .invented
+            machine.program.version = isOld ? .old : .new
         }
         machine.program.isTooOld = machine.identityVersion ?? .zero > machine.program.version
         if upgrade.isOn { trace.add(.notice, at: now, node: machine.position, 0, "knows \(machine.program.version)") }
@@ -86,10 +90,10 @@ extension World {
             guard !isHealing, upgrade.random.oneIn(6), !running.isEmpty else { return }
             return drain(upgrade.random.pick(running), downFor: 10_000)
         }
-        if let old = running.first(where: { $0.program.version == .released }), upgrade.random.oneIn(2) {
-            restart(old, with: .invented)
+        if let old = running.first(where: { $0.program.version == .old }), upgrade.random.oneIn(2) {
+            restart(old, with: .new)
         }
-        if !isHealing, map.requiredVersion == .released, !mapEditor.edits.map(\.edit).contains(.upgrade(.invented)) {
+        if !isHealing, map.requiredVersion == .old, !mapEditor.edits.map(\.edit).contains(.upgrade(.new)) {
             orderUpgrade()
         }
     }
@@ -101,14 +105,14 @@ extension World {
 
     private func orderUpgrade() {
         upgrade.isOrdered = true
-        mapEditor.append(.upgrade(.invented))
+        mapEditor.append(.upgrade(.new))
     }
 
     /// A program has met a version that it does not know. The operators do what its message says.
     func replaceProgram(of machine: Machine, after failure: EngineFailure) {
         if !upgrade.isOrdered || !failure.isConfiguration { failGoingBack(failure.text) }
         upgrade.refusals += 1
-        machine.program.next = .invented
+        machine.program.next = .new
         crash(machine, power: false, downFor: 10_000)
     }
 
@@ -118,9 +122,9 @@ extension World {
         case .list, .read, .close: return nil
         default: if machine.program.isTooOld { failStayingOut("node \(machine.node) performs \(operation.kind)") }
         }
-        guard case .open(.mapTemporary, _) = operation.kind, machine.engine?.map.activeVersion == .released,
+        guard case .open(.mapTemporary, _) = operation.kind, machine.engine?.map.activeVersion == .old,
             machine.program.cannotWriteMap
-                || drawsVersions && !isHealing && map.requiredVersion == .invented && upgrade.random.oneIn(5)
+                || drawsVersions && !isHealing && map.requiredVersion == .new && upgrade.random.oneIn(5)
         else { return nil }
         return DiskError(code: DiskError.noSpaceCode, message: "no room for the map")
     }
@@ -139,21 +143,21 @@ extension World {
     func checkVersions(of machine: Machine, _ engine: Engine) {
         guard upgrade.isOn else { return }
         let map = engine.map
-        if map.requiredVersion == .invented {
+        if map.requiredVersion == .new {
             let nodes = map.topology.nodes.map(\.id)
             upgrade.unaware = (upgrade.unaware ?? nodes).filter { $0 != machine.node && nodes.contains($0) }
         }
-        if map.activeVersion == .invented, !upgrade.isActive {
+        if map.activeVersion == .new, !upgrade.isActive {
             upgrade.isActive = true
             trace.add(.notice, at: now, node: machine.position, 0, "the new version is active")
             if map.epoch == .zero, let node = upgrade.unaware?.first {
                 failGoingBack("the version is active, and node \(node) has never required it")
             }
         }
-        let hasEntries = shards.contains { engine.clusterVersion(of: $0) == .invented }
+        let hasEntries = shards.contains { engine.clusterVersion(of: $0) == .new }
         if hasEntries, !upgrade.isActive { failGoingBack("node \(machine.node) has applied an entry of it") }
-        if hasEntries || map.requiredVersion == .invented, engine.isRunning,
-            checker.track(machine.node)?.wasDamaged == false, machine.identityVersion == .released
+        if hasEntries || map.requiredVersion == .new, engine.isRunning,
+            checker.track(machine.node)?.wasDamaged == false, machine.identityVersion == .old
         {
             failStayingOut("node \(machine.node) uses the new version, and its file 'identity' has the old one")
         }
@@ -161,11 +165,11 @@ extension World {
 
     /// What an upgrade has still to do. A node that is dead, and still in the map, holds it up.
     var notUpgraded: [String] {
-        guard map.activeVersion == .invented else {
-            let isDue = map.requiredVersion == .invented && living.count == map.topology.nodes.count
+        guard map.activeVersion == .new else {
+            let isDue = map.requiredVersion == .new && living.count == map.topology.nodes.count
             return isDue ? ["the required version is not active"] : []
         }
-        return shards.filter { shard in !living.contains { $0.engine?.clusterVersion(of: shard) == .invented } }
+        return shards.filter { shard in !living.contains { $0.engine?.clusterVersion(of: shard) == .new } }
             .map { "shard \($0) lacks the active version" }
     }
 
@@ -174,7 +178,7 @@ extension World {
     /// The nodes go forth, back and forth. Then a leader gets both maps of the upgrade late. Meanwhile credits of the
     /// new version reach it, and it takes over a shard that has this version.
     func upgradeWithLaggard() throws(MissedEvent) {
-        for version in [ClusterVersion.invented, .released, .invented] {
+        for version in [ClusterVersion.new, .old, .new] {
             for machine in machines {
                 restart(machine, with: version)
                 try wait("a node runs again") { machine.program.next == nil && machine.engine?.isRunning == true }
@@ -189,19 +193,19 @@ extension World {
         _ = run(until: now + 500_000)
         laggard.program.cannotWriteMap = true
         orderUpgrade()
-        try wait("the version is required") { map.requiredVersion == .invented }
+        try wait("the version is required") { map.requiredVersion == .new }
         _ = run(until: now + 1_000_000)
         laggard.program.cannotWriteMap = false
-        try wait("the laggard requires it") { laggard.engine?.map.requiredVersion == .invented }
+        try wait("the laggard requires it") { laggard.engine?.map.requiredVersion == .new }
         laggard.program.cannotWriteMap = true
-        try wait("another leader writes it") { laggard.engine?.clusterVersion(of: other) == .invented }
+        try wait("another leader writes it") { laggard.engine?.clusterVersion(of: other) == .new }
         try waitForDecisions(100)
         orderTransfer(other, to: laggard.node)
         try wait("the laggard leads that shard") { leader(of: other) == laggard.position }
         try waitForDecisions(50)
         laggard.program.cannotWriteMap = false
         try wait("all shards have the version") { notUpgraded.isEmpty }
-        restart(laggard, with: .released)
+        restart(laggard, with: .old)
         try wait("the old program is refused") { upgrade.refusals == 1 }
     }
 }

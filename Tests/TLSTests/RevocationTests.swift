@@ -50,6 +50,34 @@ struct RevocationTests {
         }
     }
 
+    @Test func mergedListsRevokeAllThatAnyOfThemDoes() throws {
+        let (authority, stranger) = (try makeAuthority(), try makeAuthority())
+        let clients = try (0..<3).map { _ in try credentials(authority, participant) }
+        func accepted(by server: TLSCredentials) throws -> [Bool] {
+            try clients.map { try handshaken($0, server).server.session.state == .open }
+        }
+        var server = try credentials(authority, node)
+        let first = try revoke(authority, clients[0])
+        let both = try authority.revoke([clients[1].certificatePEM], after: first, at: time)
+        // It has the latest date, but was made from an old list.
+        let forked = try authority.revoke([clients[2].certificatePEM], after: nil, at: WallTime(milliseconds: time.milliseconds + 60_000))
+        server.revokedPEM = first
+        #expect(try server.revoking([[], revoke(authority), revoke(stranger, credentials(stranger, node))]) == server)
+        let newer = try server.revoking([both])
+        #expect(try newer.revokedPEM == both && newer.revoking([first]) == newer)
+        #expect(try accepted(by: newer) == [false, false, true])
+        #expect(try accepted(by: newer.revoking([forked])) == [false, false, false])
+
+        // While two authorities are trusted, each keeps its own list.
+        server.authorityPEM += stranger.certificatePEM
+        let foreign = try credentials(stranger, participant)
+        let merged = try server.revoking([revoke(stranger, foreign) + revoke(authority)])
+        #expect(try accepted(by: merged) == [false, true, true])
+        var caller = foreign
+        caller.authorityPEM = server.authorityPEM
+        #expect(try handshaken(caller, merged).server.error == .certificateRevoked)
+    }
+
     @Test(arguments: [TLSRole.server, .client])
     func noReloadTakesARevocationBack(role: TLSRole) throws {
         let authority = try makeAuthority()

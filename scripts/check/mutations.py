@@ -7,8 +7,9 @@
 
 The copy also has the invented cluster version of Tests/NextVersion.
 
-  next                  builds the program that knows this version, and prints its path
-  upgrades OPTION...    runs the simulator with these options, on nodes that go forth and back, and upgrade
+  next                     builds the program that knows this version, and prints its path
+  upgrades FROM OPTION...  runs the simulator with these options, on nodes that go forth and back between the cluster
+                           version FROM and the next one, and upgrade
 
 docs/internals/simulation.md describes the files.
 """
@@ -285,8 +286,10 @@ def test_all(mutations, test, workers):
 
 def main():
     if sys.argv[1:2] == ["upgrades"]:
+        if not re.fullmatch(r"[1-9]", "".join(sys.argv[2:3])):
+            sys.exit("name the cluster version to upgrade from, as in: mutations.py upgrades 1 --count 300")
         build(read_all())
-        os.execve(SIMULATOR, [SIMULATOR, *sys.argv[2:]], os.environ | {"SUANPAN_UPGRADES": "1"})
+        os.execve(SIMULATOR, [SIMULATOR, *sys.argv[3:]], os.environ | {"SUANPAN_UPGRADES": sys.argv[2]})
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("command", choices=["check", "run", "rates", "next", "upgrades"])
     parser.add_argument("names", nargs="*", default=[], metavar="NAME", help="default: all mutations")

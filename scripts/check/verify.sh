@@ -43,7 +43,8 @@ run_slice() {
         simulation)
             step 'tests of the simulator' scripts/build/swift.sh test Simulation
             step mutations scripts/check/mutations.py run
-            step 'worlds with two versions' scripts/check/mutations.py upgrades --count 200
+            step 'worlds that upgrade from version 1' scripts/check/mutations.py upgrades 1 --count 300
+            step 'worlds that upgrade to the invented version' scripts/check/mutations.py upgrades 2 --count 100
             ;;
         sanitizers)
             step AddressSanitizer scripts/build/swift.sh --asan test Sanitizer,Wire,Ledger,LogStore,TLS,Client,Workload

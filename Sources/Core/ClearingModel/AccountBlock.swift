@@ -1,7 +1,8 @@
 /// An authority's order that an account may not pay, may not be paid, or both. Every shard enforces it.
 ///
-/// Refunds are exempt, so that stolen money can go back, unless they are unverified. A payment that is reserved already
-/// may still be accepted. While one account may not pay, each payment of its participant must name the payer's account.
+/// A refund is exempt from its payer's block, so that stolen money can go back, unless it is unverified. A payment that
+/// is reserved already may still be accepted. While one account may not pay, each payment of its participant must name
+/// the payer's account. While one may not be paid, each refund to its participant must name the payee's.
 public struct AccountBlock: Hashable, Sendable {
     /// What the account may not do. The wire and the log contain the raw values.
     public enum Scope: UInt8, Sendable, CaseIterable {

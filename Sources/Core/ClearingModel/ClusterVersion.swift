@@ -6,8 +6,10 @@ public struct ClusterVersion: Identifier {
     @inlinable public init(field: some BinaryInteger) { rawValue = UInt8(clamping: field) }
 
     @inlinable public static var first: Self { Self(1) }
+    /// Changes the rules for blocks and for cancellations by the sender, and lets nodes hand out revocation lists.
+    @inlinable public static var second: Self { Self(2) }
     /// The newest version that this program knows. It reads and replays all versions up to this one.
-    @inlinable public static var highest: Self { Self(1) }
+    @inlinable public static var highest: Self { second }
     /// The oldest version that this program offers on a connection.
     @inlinable public static var lowestSpoken: Self { max(first, Self(highest.rawValue - 1)) }
 

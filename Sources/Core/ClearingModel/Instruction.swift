@@ -6,7 +6,8 @@ public enum Act: UInt8, Sendable {
     case note = 1
     /// The authoriser approves a reserved payment.
     case accept = 2
-    /// The debtor or an operator cancels a reserved payment that the creditor's side authorises.
+    /// The debtor or an operator cancels a reserved payment that the creditor's side authorises. The shard itself logs
+    /// this for the sender's `queryOrVoid`, whoever authorises.
     case cancel = 3
     /// The authoriser declines.
     case reject = 4

@@ -9,6 +9,8 @@ public enum Limits {
     public static let maximumSectionBytes = 128 << 10
     /// Bytes of one frame, including its header.
     public static let maximumFrameBytes = maximumEntryBytes + 64 << 10
+    /// Bytes of the revocation lists that a node hands out, in PEM: about 19,000 certificates.
+    public static let maximumRevocationBytes = 1 << 20
     /// When one connection has this many bytes of undecided requests, the node stops reading from it.
     public static let connectionWindowBytes = 8 << 20
     /// Undecided requests of one connection.

@@ -150,6 +150,7 @@ extension Engine {
         case .newcomer(let node, let replica): placement.meet(node, as: replica, on: connection)
         case .peer(let peer, let replaced):
             if let replaced { stateTransfer.connectionEnded(replaced, "connection replaced") }
+            links.spreadRevocations()
             replicas.compareReplicas(with: peer)
             payments.connected(to: peer)
             heartbeats.introduce(to: peer)
@@ -192,6 +193,7 @@ extension Engine {
         case .removal: placement.receive(try message(Removal.self), from: replica.node)
         case .resyncRequest: payments.receive(try message(ResyncRequest.self), from: replica.node)
         case .resyncReply: payments.directoryLeader?.receive(try message(ResyncPage.self))
+        case .revocationsReply: context.effects.revocations.append(try message(RevocationLists.self))
         case .trialLoad: break
         case .goodbye: connection.saidGoodbye = true
         case .refusal: links.heardRefusal(try Refusal.decode(body), of: replica.node, connection)
@@ -261,6 +263,7 @@ extension Engine {
                 try stateTransfer.restoreTarget.serve(request, reply)
             }
         case .node: try serve(NodeRequest.self) { context.effects.nodeRequests.append(($0, reply)) }
+        case .revocations: try serve(RevocationsRequest.self) { _ in links.send(context.sharedRevocations, to: reply) }
         case .subscribe: payments.subscriptions.subscribe(try Subscribe.decode(body), reply, connection)
         case .goodbye: context.effects.close.append(connection.id)
         default:

@@ -151,6 +151,7 @@ package final class Engine: NodePart {
         drainLog()
         if beginsSecond() {
             links.watch()
+            links.spreadRevocations()
             replicas.watch()
             payments.watch()
             stateTransfer.watch()

@@ -13,8 +13,7 @@ public struct FeedFilter: OptionSet, Hashable, Sendable {
     @inlinable public static var instructed: FeedFilter { FeedFilter(rawValue: 4) }
     /// Authorisation requests to the participant, and how they ended if they were not accepted.
     @inlinable public static var authorisations: FeedFilter { FeedFilter(rawValue: 8) }
-    /// Every reservation of the participant's funds, whoever authorises it, and how it ended if it was not accepted. As
-    /// with authorisations, an end by the sender's `queryOrVoid` is not notified.
+    /// Every reservation of the participant's funds, whoever authorises it, and how it ended if it was not accepted.
     @inlinable public static var reservations: FeedFilter { FeedFilter(rawValue: 16) }
     /// Notices to the participant.
     @inlinable public static var notices: FeedFilter { FeedFilter(rawValue: 32) }

@@ -49,6 +49,10 @@ public enum FrameType: UInt8, Sendable, CaseIterable {
     case suspicion = 53
     /// Its reply is a `directoryChangeReply`.
     case conditionalChange = 54
+    /// From cluster version 2 on.
+    case revocations = 55
+    /// Nodes also send it to each other, unasked.
+    case revocationsReply = 56
     // Between nodes
     case raft = 64
     case creditBatch = 65

@@ -139,6 +139,8 @@ package struct ChildStatus: Codable, Hashable, Sendable {
 /// What a supervisor knows at one moment. It greets every caller with this.
 package struct Supervision: Codable, Sendable {
     package let pid: Int32
+    /// The highest cluster version that the supervisor's program knows; `nil` = the first.
+    var knownVersion: ClusterVersion? = .highest
     /// The status of each child, including children that have ended.
     package internal(set) var children: [ChildStatus] = []
     /// The oldest first.
@@ -170,6 +172,8 @@ package struct Supervision: Codable, Sendable {
         phase == .running && changes == 0 && runningNodes.isEmpty && !isElsewhere
             && faults.allSatisfy { $0.nodes.isEmpty || $0.until == nil && $0.keeper == nil }
     }
+    /// Whether the supervisor runs an older program than this process. It cannot read the maps of a newer version.
+    package var isOutdated: Bool { knownVersion ?? .first < .highest }
     package var isStopping: Bool { phase == .stopping || phase == .stopped }
     /// The address of the console's page; `nil` = no console runs.
     package var consoleAddress: String? { self[Child.consoleName].flatMap { $0.isRunning ? $0.report?.address : nil } }

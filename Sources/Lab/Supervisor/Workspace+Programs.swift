@@ -44,6 +44,12 @@ extension Workspace {
         }
     }
 
+    /// Whether a child is to run another program than its supervisor.
+    package func hasInstalledPrograms() throws(Failure) -> Bool { try !state().programs.isEmpty }
+
+    /// All children run the supervisor's program from their next start on.
+    package func uninstallPrograms() throws(Failure) { try update { $0.programs = [:] } }
+
     /// `nil` = the child runs the supervisor's program.
     func program(of child: Child) throws(Failure) -> String? {
         let programs = try state().programs

@@ -76,7 +76,7 @@ package enum TLSRole: Hashable, Sendable {
 /// Only TLS 1.3, without tickets, resumption and early data. Both sides must have a certificate from the cluster's CA.
 package final class TLSContext {
     package let role: TLSRole
-    private var trust: Trust
+    private(set) var trust: Trust
     private var current: OpaquePointer
 
     /// OpenSSL frees its tables in `exit`, while an event loop may still use them. Call this before anything else uses

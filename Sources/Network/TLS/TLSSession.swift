@@ -34,6 +34,8 @@ package final class TLSSession {
     private var outputEnded = false
 
     private let ssl: OpaquePointer
+    /// OpenSSL consults only one revocation list of each authority, and merged lists may have two.
+    private let revoked: Set<CertificateMark>
     private let transport: UnsafeMutablePointer<suanpan_transport>
     private let buffers: TLSBuffers
     private var sawFirstBytes = false
@@ -59,6 +61,7 @@ package final class TLSSession {
         case .server: SSL_set_accept_state(ssl)
         }
         self.ssl = ssl
+        revoked = context.trust.revoked
         self.transport = transport
         self.buffers = buffers
     }
@@ -194,6 +197,7 @@ extension TLSSession {
             let result = SSL_do_handshake(ssl)
             guard result == 1 else { return progress(after: result) }
             guard let peer = PeerIdentity.of(ssl) else { return .failed(.noCertificate) }
+            guard !revoked.contains(peer.mark) else { return .failed(.certificateRevoked) }
             suanpan_forget_certificates(ssl)
             state = .open
             body(.established(peer))

@@ -7,7 +7,7 @@ package struct Trust {
     let lists: [RevocationList]
     /// The digests of the authorities' keys.
     private let keys: Set<[UInt8]>
-    private let revoked: Set<CertificateMark>
+    let revoked: Set<CertificateMark>
 
     /// - Parameter revokedPEM: the revocation lists of some or all authorities; `nil` = nothing is revoked.
     package init(authorityPEM: [UInt8], revokedPEM: [UInt8]?) throws(TLSError) {

@@ -1,7 +1,9 @@
 import SuanpanCards
 import SuanpanClearingModel
 import SuanpanClient
+import SuanpanCommandSupport
 import SuanpanConfiguration
+import SuanpanGateway
 import SuanpanWorkspace
 
 extension CardLinkService {
@@ -20,10 +22,21 @@ extension CardLinkService {
             topology: TopologyFile.topology(path: workspace.topologyFile),
             identities: [Access.identity(name, workspace)])
         let limit = try await yearLimit(client)
+        let revocations = try RevocationFollower(
+            workspace, certificate: name, process: "card-link-\(network)", isLocal: false)
         let issuer = Issuer(address: issuer, name: Certificates.issuerName(of: network)) {
-            try workspace.credentials(name, of: "card-link-\(network)")
+            guard revocations.hasFetched else { throw Failure(.nodeUnreachable, GatewayServer.lacksRevocations) }
+            return try revocations.credentials()
         }
         try await workspace.lockCardFile(of: network)
+        try? await revocations.fetch(with: client)
+        let following = Task {
+            while true {
+                try await Task.sleep(for: .seconds(1))
+                try? await revocations.fetch(with: client)
+            }
+        }
+        defer { following.cancel() }
         try await workspace.gatewayFile().withLog { log in
             let service = try await onThread {
                 try workspace.certifyIssuer(of: network)

@@ -106,10 +106,15 @@ package struct GatewayProcess: Sendable {
         requestLog?[metadataKey: "gateway"] = "\(number)"
         // The commands of a local cluster call its gateways on loopback.
         let hosts = try isSupervised && !GatewayHost(host).includesLoopback ? [host, "127.0.0.1"] : [host]
+        let revocations = try RevocationFollower(
+            workspace, certificate: Certificates.gatewayServer, process: "gateway-\(number)", isLocal: isSupervised)
+        let source = GatewayServer.CredentialSource(
+            read: revocations.credentials, isComplete: { revocations.hasFetched },
+            fetchRevocations: { try await revocations.fetch(with: reader) })
         let server = GatewayServer(
             gateway: gateway, hosts: hosts, port: ports.https, adminHost: adminHost, adminPort: ports.admin,
-            credentials: { try workspace.credentials(Certificates.gatewayServer, of: "gateway-\(number)") },
-            cluster: topology.cluster, requestsPerSecond: file.requestsPerSecond, log: log, requestLog: requestLog)
+            credentials: source, cluster: topology.cluster, requestsPerSecond: file.requestsPerSecond, log: log,
+            requestLog: requestLog)
         let (listening, sink) = AsyncStream.makeStream(of: Int.self)
         try await withThrowingTaskGroup { [roster] group in
             group.addTask {

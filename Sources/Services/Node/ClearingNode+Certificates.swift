@@ -23,6 +23,7 @@ extension ClearingNode {
     static let keeper = DispatchQueue(label: "revocations")
 
     func certificatesReloaded(isRenewed: Bool) {
+        engine.use(ports.revocations)
         renewLinks(all: isRenewed)
         endDistrusted(links: false)
         let node = NIOLoopBound(self, eventLoop: loop)
@@ -119,10 +120,24 @@ extension NodeConfiguration {
         guard let lists = credentials.revokedPEM, (try? Trust(credentials))?.revokesAny == true,
             (try? Self.bytes(keptRevocations)) != lists
         else { return }
+        save(lists, to: keptRevocations, log)
+    }
+
+    /// The lists that other nodes have added to. They are kept apart, so that the node still starts with its own file.
+    private var fetchedRevocationsFile: String { "\(dataDirectory)/fetched-revoked.pem" }
+
+    /// Empty if there are none.
+    func fetchedRevocations() throws(NodeFailure) -> [UInt8] {
+        access(fetchedRevocationsFile, F_OK) == 0 ? try Self.bytes(fetchedRevocationsFile) : []
+    }
+
+    func keepFetchedRevocations(_ lists: [UInt8], _ log: EventLog) { save(lists, to: fetchedRevocationsFile, log) }
+
+    private func save(_ lists: [UInt8], to path: String, _ log: EventLog) {
         do {
-            try FileStore.replace(keptRevocations, with: lists, mode: 0o600)
+            try FileStore.replace(path, with: lists, mode: 0o600)
         } catch {
-            log.write(.revocationsNotSaved, ["file": "\(keptRevocations)", "error": "\(error)"])
+            log.write(.revocationsNotSaved, ["file": "\(path)", "error": "\(error)"])
         }
     }
 

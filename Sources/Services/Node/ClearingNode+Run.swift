@@ -57,13 +57,17 @@ extension ClearingNode {
         let watch = CertificateWatch(configuration.certificates)
         let cluster: ClusterID
         let credentials: TLSCredentials
+        let used: TLSCredentials
+        let fetched: [UInt8]
         let server: TLSContext
         let client: TLSContext
         let directory: DataDirectory
         do {
             (credentials, cluster) = try configuration.credentials()
-            server = try TLSContext(role: .server, credentials: credentials)
-            client = try TLSContext(role: .client, credentials: credentials)
+            fetched = try configuration.fetchedRevocations()
+            used = try credentials.revoking([fetched])
+            server = try TLSContext(role: .server, credentials: used)
+            client = try TLSContext(role: .client, credentials: used)
             directory = try DataDirectory(path: configuration.dataDirectory)
         } catch {
             throw logged(NodeFailure(error))
@@ -78,7 +82,8 @@ extension ClearingNode {
         let callers = NIOLoopBoundBox.makeBoxSendingValue(client, eventLoop: loop)
         let ports = try loop.submit {
             let ports = NodePorts(
-                configuration, cluster: cluster, server: contexts.value, client: callers.value, loop: loop, log: log
+                configuration, cluster: cluster, server: contexts.value, client: callers.value, credentials: used,
+                fetched: fetched, loop: loop, log: log
             ) { outcome.succeed($0) }
             return NIOLoopBound(ports, eventLoop: loop)
         }.wait()

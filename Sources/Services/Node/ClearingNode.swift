@@ -106,6 +106,7 @@ package final class ClearingNode: NIOScheduledCallbackHandler {
     func start(disks: DiskThreads) {
         readFaults()
         self.disks = disks
+        engine.use(ports.revocations)
         engine.start()
         carryOut(engine.takeEffects())
         scheduleTick(after: clock.monotonic)
@@ -234,6 +235,7 @@ package final class ClearingNode: NIOScheduledCallbackHandler {
         for id in effects.abort { connections[id]?.abort(reset: true) }
         for event in effects.events { log.write(event) }
         serve(effects.nodeRequests)
+        if !effects.revocations.isEmpty { ports.adopt(effects.revocations) }
         if let failure = effects.fatal { end(.failed(failure)) }
     }
 

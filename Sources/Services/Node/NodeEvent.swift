@@ -17,6 +17,8 @@ package enum NodeEvent: String, CaseIterable, Sendable {
     case certificatesReloaded = "certificates_reloaded"
     case certificateReloadFailed = "certificate_reload_failed"
     case revocationsNotSaved = "revocations_not_saved"
+    case revocationsFetched = "revocations_fetched"
+    case revocationsTooLarge = "revocations_too_large"
     case faultsChanged = "faults_changed"
     case faultsUnreadable = "faults_unreadable"
     case logLinesDropped = "log_lines_dropped"
@@ -38,6 +40,8 @@ package enum NodeEvent: String, CaseIterable, Sendable {
         case .certificatesReloaded: (.notice, "certificates reloaded")
         case .certificateReloadFailed: (.error, "certificates not reloaded; the old ones stay")
         case .revocationsNotSaved: (.error, "revocation list not saved")
+        case .revocationsFetched: (.notice, "another node has a newer revocation list; it counts here too")
+        case .revocationsTooLarge: (.error, "revocation list too large to hand out; copy it to all nodes and gateways")
         case .faultsChanged: (.warning, "injected faults changed")
         case .faultsUnreadable: (.error, "cannot read faults.json; the node starts without faults")
         case .logLinesDropped: (LogSink.linesDropped.level, LogSink.linesDropped.message)

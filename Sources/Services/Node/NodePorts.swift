@@ -40,18 +40,25 @@ final class NodePorts {
     private(set) var listener: Listener? { didSet { notifyIfStarted() } }
     /// For the admin port, and for the metrics address if there is one.
     private(set) var pageServers: [AdminServer] = [] { didSet { notifyIfStarted() } }
+    /// The credentials of the node's files, with all that other nodes revoke too.
+    private var used: TLSCredentials
+    /// The lists that were in use after another node had last added to them.
+    private var fetched: [UInt8]
     private var ended: ((NodeEnd) -> Void)?
     /// A stage sets this when the node has replayed its log, or has found that it must wait for a map.
     var hasLoadedDisk = false { didSet { notifyIfStarted() } }
 
     init(
         _ configuration: NodeConfiguration, cluster: ClusterID, server: TLSContext, client: TLSContext,
-        loop: any EventLoop, log: EventLog, ended: @escaping (NodeEnd) -> Void
+        credentials: TLSCredentials, fetched: [UInt8], loop: any EventLoop, log: EventLog,
+        ended: @escaping (NodeEnd) -> Void
     ) {
         self.configuration = configuration
         self.cluster = cluster
         self.server = server
         self.client = client
+        used = credentials
+        self.fetched = fetched
         self.loop = loop
         self.log = log
         self.ended = ended
@@ -109,8 +116,7 @@ final class NodePorts {
         certificateReloads.reloads += 1
         do {
             let credentials = try configuration.credentials(in: cluster).credentials
-            let isRenewed = try server.reload(credentials)
-            try client.reload(credentials)
+            let isRenewed = try use(credentials.revoking([fetched]))
             certificateReloads.error = nil
             // The event loop must not wait for the disk.
             ClearingNode.keeper.async { [configuration, log] in configuration.keepRevocations(of: credentials, log) }
@@ -120,6 +126,37 @@ final class NodePorts {
             certificateReloads.error = "\(error)"
             log.write(.certificateReloadFailed, ["error": "\(error)"])
         }
+    }
+
+    /// Also refuses what the lists of other nodes revoke.
+    func adopt(_ lists: [RevocationLists]) {
+        do throws(TLSError) {
+            let merged = try used.revoking(lists.map(\.pem))
+            guard merged != used, let pem = merged.revokedPEM else { return }
+            _ = try use(merged)
+            fetched = pem
+            ClearingNode.keeper.async { [configuration, log] in configuration.keepFetchedRevocations(pem, log) }
+            log.write(.revocationsFetched)
+            stage?.certificatesReloaded(isRenewed: false)
+        } catch {
+            log.write(.certificateReloadFailed, ["error": "another node's revocation lists: \(error)"])
+        }
+    }
+
+    /// The lists that this node hands out.
+    var revocations: RevocationLists {
+        let pem = used.revokedPEM ?? []
+        guard pem.count > Limits.maximumRevocationBytes else { return RevocationLists(pem: pem) }
+        log.write(.revocationsTooLarge, ["bytes": "\(pem.count)", "limit": "\(Limits.maximumRevocationBytes)"])
+        return .blank
+    }
+
+    /// Returns whether the node's own certificate is a new one.
+    private func use(_ credentials: TLSCredentials) throws(TLSError) -> Bool {
+        let isRenewed = try server.reload(credentials)
+        try client.reload(credentials)
+        used = credentials
+        return isRenewed
     }
 
     func drain() {

@@ -58,6 +58,7 @@ final class StartingNode: NodeStage {
         for id in effects.close { connections[id]?.close() }
         for id in effects.abort { connections[id]?.abort(reset: true) }
         for event in effects.events { ports.log.write(event) }
+        if !effects.revocations.isEmpty { ports.adopt(effects.revocations) }
         if let failure = effects.fatal { return ports.end(.failed(failure)) }
         // The engine must not get a completion that it has not asked for.
         guard diskOperations == 0 else { return }

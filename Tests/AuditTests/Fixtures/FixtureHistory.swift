@@ -114,6 +114,14 @@ struct FixtureHistory {
         var late = pay()
         late.acceptBy = 1
         let voided = pay()
+        var unpayable = pay(109, amount: Limits.maximumAmount)
+        unpayable.debtorAccount = 77
+        log(unpayable)
+        for account: UInt64 in [0, 77, 78] {
+            var (incoming, outgoing) = (pay(102, 109), pay(109, 102))
+            (incoming.creditorAccount, outgoing.debtorAccount) = (account, account)
+            log(.refund(1, of: incoming, id: pay(109).id), .refund(1, of: outgoing, id: pay(102).id))
+        }
         log(blocked, late, .queryOrVoid(voided.id), voided)
     }
 
@@ -126,6 +134,7 @@ struct FixtureHistory {
             let requests = (0..<6).map { _ in pay(110, 111).withAuthorisation(side) }
             log(requests[0].accepting, requests[0], requests[0].accepting)
             log(requests[1], requests[1].cancelling, requests[2], .queryOrVoid(requests[2].id))
+            log(requests[2].cancelling)
             log(requests[3])
             cluster.wait(20_000_000)
             log(requests[3].expiring, requests[4])

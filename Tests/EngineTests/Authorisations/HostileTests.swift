@@ -52,10 +52,11 @@ struct HostileTests {
         let listener = Listener(scenario, [.participant(payer)], filter: .reservations, from: Subscribe.now)
         let records = [
             debit(1), debit(1).rejecting(.debitDeclined), debit(2), .queryOrVoid(debit(2).id), debit(3),
+            .queryOrVoid(debit(4).id),
         ]
         for record in records { _ = try decide(record, as: hostile) }
         cluster.run(milliseconds: 50)
-        #expect(listener.lines.map(\.payment) == records.filter { $0.kind != .queryOrVoid })
+        #expect(listener.lines.map(\.payment) == Array(records[..<3]) + [debit(2).cancelling, debit(3)])
         let late = Listener(scenario, [.participant(payer)], filter: .reservations, from: .zero)
         let other = Listener(scenario, [.participant(payee)], from: .zero)
         cluster.run(milliseconds: 50)

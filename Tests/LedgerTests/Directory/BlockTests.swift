@@ -11,6 +11,7 @@ struct BlockTests {
     private let indirect = sponsored(1, by: 1)
 
     init() {
+        shard.sequence.version = .second
         directory.apply([[bank(1), bank(2), bank(3), indirect].map { .participant($0) }])
         fetch()
         shard.open(testDay)
@@ -60,12 +61,64 @@ struct BlockTests {
         #expect(!isStopped(next(from: indirect.id.rawValue).between(7, 0)))
     }
 
+    @Test(arguments: AccountBlock.Scope.allCases)
+    func aRefundPassesOnlyItsPayersBlock(scope: AccountBlock.Scope) {
+        set(block(1, 7), block(1, 7, scope))
+        func refund(from debtor: UInt32, _ payer: UInt64, _ payee: UInt64) -> Outcome? {
+            let record = Instruction.refund(1, of: next(from: 3 - debtor, to: debtor), id: next(from: debtor).id)
+            return shard.decide(record.between(payer, payee)).outcome
+        }
+        #expect([0, 7, 8].allSatisfy { refund(from: 1, $0, 0) == .accepted })
+        let stopped: [Outcome] = [.accountMissing, .blockedByAuthority, .accepted]
+        let outcomes = [0, 7, 8].compactMap { refund(from: 2, 0, $0) }
+        #expect(outcomes == (scope.stopsReceiving ? stopped : [.accepted, .accepted, .accepted]))
+        set(block(2, 5))
+        #expect(refund(from: 2, 5, 7) == (scope.stopsReceiving ? .blockedByAuthority : .accepted))
+    }
+
+    @Test func aPaymentThatCannotBePaidRevealsNoBlock() {
+        directory.apply([
+            [.permission(Permission(instructing: ParticipantID(3), debtors: .one(ParticipantID(1)), maximumAmount: 50, floorLimit: 20, reservedCap: 30))]
+        ])
+        set(block(2, 7))
+        func probe(_ amount: UInt64, by instructing: UInt32 = 1) -> Instruction {
+            payment(1, 2, amount, sequence: shard.index.rawValue, instructing: instructing)
+        }
+        func refund(_ amount: UInt64, on day: BusinessDay = testDay) -> Instruction {
+            .refund(amount, of: payment(2, 1, 5, sequence: 1, day: day), id: next().id)
+        }
+        let probes: [(Outcome, () -> Instruction)] = [
+            (.insufficientFunds, { probe(Limits.maximumAmount) }),
+            (.permissionLimitExceeded, { probe(51, by: 3) }),
+            (.authorisationRequired, { probe(21, by: 3) }),
+            (.permissionLimitExceeded, { probe(31, by: 3).withAuthorisation() }),
+            (.refundExceeded, { refund(6) }),
+            (.notRefundable, { refund(1, on: testDay.before(400)) }),
+        ]
+        for (outcome, record) in probes {
+            for payee: UInt64 in [7, 8] { #expect(shard.decide(record().between(1, payee)).outcome == outcome) }
+        }
+        #expect(isStopped(probe(30, by: 3).withAuthorisation().between(1, 7)) && isStopped(refund(5).between(1, 7)))
+        #expect(!isStopped(refund(5).between(1, 8)), "the blocked refund has not counted")
+    }
+
+    @Test func version1KeepsItsRules() {
+        let old = ShardDriver()
+        old.load(participants: [bank(1), bank(2)])
+        old.load(blocks: [BlockRow(number: 0, block: block(2, 7))])
+        old.open(testDay)
+        let refund = Instruction.refund(1, of: next(from: 2, to: 1), id: payment(1, 2, 1, sequence: 1).id)
+        #expect(old.decide(refund.between(1, 7)).outcome == .accepted)
+        let probe = payment(1, 2, Limits.maximumAmount, sequence: 2).between(1, 7)
+        #expect(old.decide(probe).outcome == .blockedByAuthority)
+    }
+
     @Test func refundsAndReservedPaymentsPass() {
         let (stolen, reserved) = (
             next().between(5, 7), payment(2, 3, 1, sequence: 999).between(7, 0).withAuthorisation()
         )
         #expect(!isStopped(stolen) && !isStopped(reserved))
-        set(block(2, 7), block(1, 5))
+        set(block(2, 7), block(1, 5, .paying))
         #expect(shard.decide(reserved.accepting).outcome == .accepted)
         #expect(shard.decide(.refund(1, of: stolen, id: next(from: 2).id)).outcome == .accepted)
         let money = shard.money(2)

@@ -12,7 +12,8 @@ struct GoodHistoryTests {
     private static let unused = [
         "ServedDuringFaults", "MajorityCommits", "ShortQueues", "NotifiedPayments", "EqualReports", "NetPositions",
         "ClosedWindows", "PrefundedOnly", "SettledOnce", "MoneyAtCentralBank", "OnlyPartiesLearn", "IdentifiersStay",
-        "BlocksHold", "EqualSortedRuns", "KeptEntries", "OneHistory", "RecoveryMakesNoMoney", "NoLostUpdate",
+        "BlocksHold", "BlocksComeLast", "EndsAreNotified", "EqualSortedRuns", "KeptEntries", "OneHistory",
+        "RecoveryMakesNoMoney", "NoLostUpdate",
         "SuccessorCanWin", "OldImagesWait", "RecalledByPayer", "RefundsWithinPayment", "PaidOnce", "BillPaidOnce",
     ]
 

@@ -1,5 +1,8 @@
 import ArgumentParser
 import SuanpanAdmin
+import SuanpanCommandSupport
+import SuanpanSupervisor
+import SuanpanText
 
 /// `suanpan admin …`: what the operator of a cluster does now and then.
 struct AdminCommand: ParsableCommand {
@@ -37,5 +40,12 @@ struct AdminUpgrade: AsyncParsableCommand {
 
     @OptionGroup var options: GrowthOptions
 
-    func run() async throws { try await options.run(.upgrade) }
+    func run() async throws {
+        try await options.run(.upgrade)
+        guard !options.dryRun, try options.workspace.supervision()?.isOutdated == true else { return }
+        Terminal.note(
+            "the supervisor still runs the old program, and will miss nodes that join or leave: 'suanpan cluster up "
+                + "--detach --upgrade\(options.workspace.explicitPath == nil ? "" : options.workspace.dirOption)' "
+                + "restarts the cluster with this one")
+    }
 }

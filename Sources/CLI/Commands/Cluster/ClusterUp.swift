@@ -29,6 +29,9 @@ struct ClusterUp: AsyncParsableCommand {
 
             The command that starts the cluster supervises its nodes, gateway and simulated banks. They end with it.
 
+            With --upgrade, a cluster of an older release stops, starts with this program, and takes its cluster \
+            version. That is final. See docs/operating/upgrades.md for an upgrade without a stop.
+
             With --cpus, each node has a fixed CPU limit, so the others gain no CPU when a node dies. This needs root.
 
             With --gateway-host, other containers reach the gateway until the cluster stops. It listens on that IP \
@@ -46,6 +49,7 @@ struct ClusterUp: AsyncParsableCommand {
     var gatewayHost: String?
     @Option(help: "Today in the calendar's zone, as YYYYMMDD, after a stop of over 30 days.") var day: BusinessDay?
     @Flag(help: "Leave the cluster running in the background, and return.") var detach = false
+    @Flag(help: "Run everything with this program, and activate its cluster version.") var upgrade = false
     @Flag(help: "Only check and print the topology.") var dryRun = false
     @OptionGroup var output: OutputOptions
     @OptionGroup var page: ConsoleOptions
@@ -79,10 +83,12 @@ struct ClusterUp: AsyncParsableCommand {
             throw Failure.noGateways
         }
         try requireTypedDay(in: new?.topology() ?? workspace.topology())
+        let replaced = upgrade && new == nil ? try await stopOtherPrograms() : nil
         let isStarted = Atomic(false)
         do {
             try await Supervisor.run(
-                workspace, creating: new, cpus: cpus, gatewayHost: host, progress: { Terminal.note($0) }
+                workspace, creating: new, cpus: cpus ?? replaced?.cpus, gatewayHost: host ?? replaced?.gatewayHost,
+                progress: { Terminal.note($0) }
             ) { supervisor in
                 let exitCode = try await start(supervisor, isNew: new != nil)
                 guard !Task.isCancelled else { throw Abandoned() }
@@ -105,6 +111,27 @@ struct ClusterUp: AsyncParsableCommand {
             guard let running = try workspace.supervision() else { throw failure }
             try await join(running, host: host)
         }
+    }
+
+    /// Stops the cluster unless this program runs all of it. Returns the supervision that has ended.
+    private func stopOtherPrograms() async throws -> Supervision? {
+        try workspace.requireNodesHere()
+        var running = try workspace.supervision()
+        if try running?.isOutdated == false && !workspace.hasInstalledPrograms() { running = nil }
+        if running != nil {
+            Terminal.note("stopping the cluster, to start it with this program")
+            try await SupervisorClient.noting(workspace).down()
+        }
+        try workspace.uninstallPrograms()
+        return running
+    }
+
+    private func activateVersion() async throws {
+        let editor = try MapEditor(workspace.admin, progress: Terminal.note)
+        let plan = try await editor.plan(.upgrade)
+        try await editor.carryOut(plan)
+        _ = try await editor.watch(plan) { _ in }
+        Terminal.note(GrowthReport(plan).result(of: plan, in: workspace, supervised: []))
     }
 
     /// No node may start before this check, because the supervisor confirms the date of the clock by itself.
@@ -154,6 +181,10 @@ struct ClusterUp: AsyncParsableCommand {
         }
         // The last node may need a moment longer than the leaders.
         try? await supervisor.awaitHealth(timeout: .seconds(3))
+        if upgrade {
+            try await activateVersion()
+            try? await supervisor.awaitHealth(timeout: .seconds(3))
+        }
         let status = try await supervisor.status()
         if output.json { await page.start(supervisor, report: Terminal.note) }
         let document = StatusDocument(status: status, workspace: workspace)

@@ -193,7 +193,7 @@ extension Repayment {
             return
         }
         // The source leg is 30 days old, or the shard tracks too many refunds. If the payout fails, a refund comes
-        // again: a block stops only the payout.
+        // again: a block of the provider's own account stops only the payout.
         var payout = Instruction(
             id: id, kind: .payout, amount: amount, currency: source.currency, creditor: refund.creditor)
         payout.creditorAccount = refund.creditorAccount

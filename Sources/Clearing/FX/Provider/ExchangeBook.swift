@@ -94,7 +94,7 @@ package struct ExchangeBook {
         return nil
     }
 
-    /// No subscription reports that a sender has voided its source leg, or that a business day is over.
+    /// No subscription reports that a business day is over, nor under cluster version 1 that a source leg is voided.
     package func receive(_ result: RecordResult, of step: Step) throws {
         let record = step.record
         let isResponse = record.act?.isEnd == true

@@ -25,12 +25,14 @@ package struct EngineEffects: Sendable {
     package var events: [EngineEvent] = []
     /// Operators' requests that the node serves itself, with `Engine.reply` or `Engine.decline`.
     package var nodeRequests: [(NodeRequest, ReplyAddress)] = []
+    /// Revocation lists from other nodes. They count for the TLS connections from now on.
+    package var revocations: [RevocationLists] = []
     /// An internal error or an unusable data directory. The process prints this text and ends.
     package var fatal: EngineFailure?
 
     package var isEmpty: Bool {
         disk.isEmpty && dirty.isEmpty && close.isEmpty && abort.isEmpty && events.isEmpty && nodeRequests.isEmpty
-            && fatal == nil
+            && revocations.isEmpty && fatal == nil
     }
 
     /// Removes all effects and keeps the memory of the large lists.
@@ -41,6 +43,7 @@ package struct EngineEffects: Sendable {
         if !abort.isEmpty { abort = [] }
         if !events.isEmpty { events = [] }
         if !nodeRequests.isEmpty { nodeRequests = [] }
+        if !revocations.isEmpty { revocations = [] }
         fatal = nil
     }
 }

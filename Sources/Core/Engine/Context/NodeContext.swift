@@ -1,4 +1,5 @@
 import SuanpanClearingModel
+import SuanpanWire
 
 /// What all parts of an engine share: the time, the configuration, the cluster map, and where metrics and effects go.
 /// It refers to no other part, so nobody can reach another part through it.
@@ -11,6 +12,7 @@ final class NodeContext {
     var map: ClusterMap
     /// `map`, or a newer map that waits for the disk.
     var newestMap: ClusterMap
+    var revocations = RevocationLists.blank
     var phase = Phase.starting
     var metrics = EngineMetrics()
     var effects = EngineEffects()

@@ -42,6 +42,8 @@ final class Peer {
     var report: NodeReport?
     /// The newest map that it has, or that this node has sent it on this connection.
     var mapNumber: UInt64 = 0
+    /// Whether this node has sent it the present revocation lists on this connection.
+    var hasRevocations = false
     /// When this node or one of its peers was last connected to it. At first: when this node learnt of it.
     var aliveAt: MonotonicTime
 
@@ -67,6 +69,7 @@ final class Peer {
         heartbeat = nil
         absence = nil
         hasOtherTopology = false
+        hasRevocations = false
         silence = PeerSilence()
         roundTrip = RoundTrip()
         outflow = Outflow()

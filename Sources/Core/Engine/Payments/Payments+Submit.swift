@@ -260,6 +260,8 @@ extension Payments {
                 checkDuplicates(decisions[first.slot..<slot], of: request, in: entry, by: leader)
             }
         }
+        guard !leader.voids.isEmpty else { return }
+        for check in leader.continueVoids() { start(check) }
     }
 
     /// - Parameter requests: at least one, all from the same connection.
@@ -269,7 +271,7 @@ extension Payments {
         guard let account = requests[requests.startIndex].account else {
             // The leader has written these records itself.
             context.metrics.count(decisions)
-            return leader.isEndingOverdue = false
+            return leader.isEndingReservations = false
         }
         leader.replica.queue.add(-decisions.count, to: account)
         links.release(requests)
@@ -279,10 +281,14 @@ extension Payments {
     private func checkDuplicates(
         _ decisions: ArraySlice<Decision>, of request: PendingRequest, in entry: RaftEntry, by leader: ShardLeader
     ) {
-        leader.replica.dequeue(request)
         let check = PendingCheck(request, shard: leader.replica, kind: .submit, decisions: Array(decisions))
         check.responseDelay = leader.responseDelay.milliseconds
         check.takeRecords(of: entry)
+        if check.voided.isEmpty { start(check) } else { leader.voids.append(check) }
+    }
+
+    private func start(_ check: PendingCheck) {
+        check.shard.dequeue(check.request)
         duplicateCheck.start(check)
     }
 }

@@ -7,12 +7,15 @@ import SuanpanWire
 struct Admission: WireStruct {
     var replica: ReplicaID
     var map: ClusterMap
+    /// The newcomer may have been set up from older files.
+    var revocations = RevocationLists.blank
 
     static let blank = Admission(replica: .blank, map: .blank)
 
     mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
         try coder.field(&replica)
         try coder.field(&map)
+        if coder.version >= .second { try coder.field(&revocations) }
     }
 }
 
@@ -233,6 +236,7 @@ package final class Newcomer {
             guard !isBusy, admission.replica.node == node, identity ?? admission.replica == admission.replica,
                 admission.map.topology.cluster == cluster, continuesHistory(admission)
             else { return }
+            effects.revocations.append(admission.revocations)
             begin(as: admission.replica, admission.map)
         case (.client, .bootstrap) where !isBusy: serve(try BootstrapRequest.decode(body), header.request, connection)
         case (.client, .recovery) where !isBusy && identity == nil:

@@ -40,7 +40,7 @@ extension Placement {
             let connection = links.connections[admitted.connection]
         else { return }
         context.emit(.nodeAdmitted, ["replica": "\(admitted.replica)"])
-        admit(Admission(replica: admitted.replica, map: context.newestMap), on: connection)
+        admit(admitted.replica, with: context.newestMap, on: connection)
     }
 
     func lostLeadership(of group: Group) { if group.shard.isDirectory { proposal = nil } }
@@ -114,7 +114,7 @@ extension Placement {
             guard context.map.epoch == .zero || replica.incarnation >= context.map.incarnation(of: node) else {
                 return links.dismiss(connection)
             }
-            return admit(Admission(replica: replica, map: context.map), on: connection)
+            return admit(replica, with: context.map, on: connection)
         }
         guard mayPropose() else { return links.dismiss(connection) }
         let census = self.census
@@ -132,7 +132,8 @@ extension Placement {
 
     /// The newcomer closes the connection when it has the admission. Until then this node does not dial it again, or
     /// the same disk would get a later incarnation while the first one is on its way.
-    private func admit(_ admission: Admission, on connection: Connection) {
+    private func admit(_ replica: ReplicaID, with map: ClusterMap, on connection: Connection) {
+        let admission = Admission(replica: replica, map: map, revocations: context.sharedRevocations)
         connection.output.write { $0.frame(.admission, request: 0) { admission.encode(into: &$0) } }
         links.markDirty(connection)
     }

@@ -66,6 +66,12 @@ extension ShardLedger {
         reservations.overdue(at: time.rawValue, atMost: limit).map(\.expiring)
     }
 
+    /// The payment with this id, if it waits for its authoriser.
+    package func reservedPayment(_ id: TransactionID) -> Instruction? {
+        let number = index.find(fingerprint.key(id)).flatMap { reservations.find(id, at: $0.ordinal) }
+        return number.map { reservations.address(of: $0).pointee.record }
+    }
+
     /// Reserves the funds of a payment that has passed all checks, until the authoriser responds.
     ///
     /// - Parameter day: the position of the id's business day in `days`.
@@ -88,6 +94,10 @@ extension ShardLedger {
             RareEvent.partyOffline.happened()
             return debtorAuthorises ? .debtorOffline : .creditorOffline
         }
+        if let refusal = context.checkBlocks(record) { return refusal }
+        // An offline authoriser gets one request in each interval.
+        let party = context.parties.rows + authoriser
+        if party.pointee.nextProbe != 0 { party.pointee.nextProbe = context.ledgerTime + Limits.offlineProbeInterval }
         var cap = Reservation.Cap.none
         if payment.cappedPermission >= 0 {
             cap = context.permissions[payment.cappedPermission].key.scope == 0 ? .specific : .ofKind
@@ -109,13 +119,15 @@ extension ShardLedger {
     func end(
         _ record: RecordView, _ ordinal: UInt64, reservedAt: Ordinal, day: Int, _ context: RecordContext
     ) -> Outcome? {
-        guard record.instruction.isPlainApproval || record.isValid,
+        // No client may cancel a payment that the debtor authorises, but the leader does so for a `queryOrVoid`.
+        guard
+            record.instruction.isPlainApproval || record.isValid || record.act == .cancel && context.version >= .second,
             let number = reservations.find(record.id, at: reservedAt)
         else { return nil }
         let reservation = reservations.address(of: number)
         let payment = RecordView(0, of: reservation)
         let isLate = context.ledgerTime > reservation.pointee.deadline
-        guard var outcome = payment.outcome(of: record, isLate: isLate) else { return nil }
+        guard var outcome = payment.outcome(of: record, isLate: isLate, in: context.version) else { return nil }
         if outcome.isAccepted { outcome = reservation.pointee.checkRights(context) }
         context.parties.ended(reservation.pointee)
         scratch.days[day].reservations -= 1
@@ -163,17 +175,12 @@ extension ShardLedger {
     /// Whether a participant may get another authorisation request from `instructing` now.
     private func mayRequest(_ authoriser: Int, for instructing: Int, _ context: RecordContext) -> Bool {
         let parties = context.parties
-        let time = context.ledgerTime
         // One participant gets at most half of the table, as sender or as authoriser. Because the two are added, a
         // sender gets at most a third against one bank, and others can still reach this bank.
         let taken = Int(
             parties.holder(of: authoriser).pointee.waiting + parties.holder(of: instructing).pointee.instructed)
-        guard taken < options.reservations - reservations.count else { return false }
-        let next = parties.rows[authoriser].nextProbe
-        if next == 0 { return true }
-        guard next <= time else { return false }
-        parties.rows[authoriser].nextProbe = time + Limits.offlineProbeInterval
-        return true
+        return taken < options.reservations - reservations.count
+            && parties.rows[authoriser].nextProbe <= context.ledgerTime
     }
 
     /// Records whether the authoriser has responded in time. It is offline if a timeout is logged, and it has sent no
@@ -244,11 +251,14 @@ extension Reservation {
 extension RecordView {
     /// The outcome with which a record ends the reservation of this payment; `nil` if it must not end it.
     @inline(__always)
-    fileprivate func outcome(of record: RecordView, isLate: Bool) -> Outcome? {
+    fileprivate func outcome(of record: RecordView, isLate: Bool, in version: ClusterVersion) -> Outcome? {
         let timeout = authorisedBy == .debtor ? Outcome.debtorTimeout : .creditorTimeout
         switch record.act {
         case .note where record.kindCode == InstructionKind.queryOrVoid.rawValue:
             RareEvent.cancelledWhileReserved.happened()
+            // A `queryOrVoid` names no authoriser to notify. So from version 2 on, the leader follows it with a
+            // cancellation, which has the payment's body.
+            guard version < .second else { return nil }
             return isLate ? timeout : .voided
         case .accept, .cancel, .reject, .expire:
             guard record.hasSameBody(as: self) else {

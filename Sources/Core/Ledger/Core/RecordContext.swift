@@ -38,6 +38,7 @@ struct RecordContext {
     let cellBits: UnsafeMutablePointer<UInt64>
     let lineCounts: UnsafeMutablePointer<UInt32>
     let ledgerTime: UInt64
+    let version: ClusterVersion
 
     /// Changes nothing. The first rule that applies gives the outcome. docs/reference/entries.md, "Records", lists the
     /// rules in their order.
@@ -74,8 +75,9 @@ struct RecordContext {
         if debtorSlot == creditorSlot { return .sameParticipant }
         let currency = record.currency
         if debtor.pointee.currency != currency || creditor.pointee.currency != currency { return .currencyNotAccepted }
-        // This comes before the limits, whose outcomes advise the payer to try another way.
-        if let refusal = blocks?.takeUnretainedValue().refusal(of: record) { return refusal }
+        if let blocks, version < .second, let refusal = blocks.takeUnretainedValue().refusal(of: record, in: version) {
+            return refusal
+        }
 
         if instructingSlot != debtorSlot {
             let permission = payment.permission
@@ -100,6 +102,14 @@ struct RecordContext {
         payment.instructing = instructingSlot
         payment.sponsor = sponsorSlot
         return .accepted
+    }
+
+    /// Why a block stops a payment that has passed all other rules; `nil` = none does. Blocks come last, so that a
+    /// payment that cannot be paid tells nothing about an account. Version 1 has them in `check`.
+    @inline(__always)
+    func checkBlocks(_ record: RecordView) -> Outcome? {
+        guard let blocks, version >= .second else { return nil }
+        return blocks.takeUnretainedValue().refusal(of: record, in: version)
     }
 
     /// Whether these accounts may take part in a payment now. The ledger checks this when the payment arrives, and

@@ -42,7 +42,7 @@ extension ShardLedger {
             classPermissions: permissions.classes.reader, blocks: blocks.count > 0 ? .passUnretained(blocks) : nil,
             positions: positions.base, cells: openCredits.cells.base,
             cellBits: openCredits.bits.base, lineCounts: openCredits.lineCounts.base,
-            ledgerTime: view.header.ledgerTime.rawValue)
+            ledgerTime: view.header.ledgerTime.rawValue, version: view.header.version)
         let records = view.payload.baseAddress! + EntryHeader.size
         let first = view.header.firstOrdinal
         var facts = view.facts
@@ -157,6 +157,7 @@ extension ShardLedger {
         if record.authorisedBy != .nobody {
             return reserve(record, ordinal, payment, day: day, context)
         }
+        if let refusal = context.checkBlocks(record) { return refusal }
         context.take(payment, scratch.days + day)
         context.book(payment.amount, from: payment.debtor, to: payment.creditor)
         return .accepted

@@ -72,20 +72,27 @@ final class BlockTable {
 
     /// Why the blocks stop this payment; `nil` = they do not.
     @inline(never)
-    func refusal(of record: RecordView) -> Outcome? {
+    func refusal(of record: RecordView, in version: ClusterVersion) -> Outcome? {
         let payment = record.instruction
         let isExempt = payment.kind == .refund && !payment.isUnverifiedRefund
-        if scope(payment.id.debtor, payment.debtorAccount).stopsPaying || stopsPayee(of: payment) {
-            (isExempt ? RareEvent.refundPassedBlock : .paymentBlocked).happened()
-            return isExempt ? nil : .blockedByAuthority
+        // Version 1 exempts a refund from its payee's block too.
+        if isExempt, version < .second { return nil }
+        let stopsPayer = scope(payment.id.debtor, payment.debtorAccount).stopsPaying
+        if stopsPayer && !isExempt || stopsPayee(of: payment) {
+            RareEvent.paymentBlocked.happened()
+            return .blockedByAuthority
         }
-        return !isExempt && mayHideBlockedAccount(payment) ? .accountMissing : nil
+        if stopsPayer { RareEvent.refundPassedBlock.happened() }
+        return !isExempt && mayHideBlockedPayer(payment) || mayHideBlockedPayee(payment) ? .accountMissing : nil
+    }
+
+    private func mayHideBlockedPayer(_ payment: Instruction) -> Bool {
+        payment.debtorAccount == 0 && stopped[payment.id.debtor]?.payers ?? 0 > 0
     }
 
     /// The bank that gets a refund finds the account by the original. So a refund can reach a payee without its token.
-    private func mayHideBlockedAccount(_ payment: Instruction) -> Bool {
-        if payment.debtorAccount == 0, stopped[payment.id.debtor]?.payers ?? 0 > 0 { return true }
-        return payment.kind == .refund && payment.creditorAccount == 0 && stopped[payment.creditor]?.payees ?? 0 > 0
+    private func mayHideBlockedPayee(_ payment: Instruction) -> Bool {
+        payment.kind == .refund && payment.creditorAccount == 0 && stopped[payment.creditor]?.payees ?? 0 > 0
     }
 
     private func stopsPayee(of payment: Instruction) -> Bool {

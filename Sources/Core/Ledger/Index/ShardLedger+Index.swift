@@ -97,9 +97,7 @@ extension ShardLedger {
     }
 
     /// Whether this payment waits for its authoriser.
-    package func isReserved(_ id: TransactionID) -> Bool {
-        index.find(fingerprint.key(id)).map { isReserved(id, at: $0.ordinal) } ?? false
-    }
+    package func isReserved(_ id: TransactionID) -> Bool { reservedPayment(id) != nil }
 
     /// Whether the record at this ordinal has reserved a payment that still waits.
     package func isReserved(_ id: TransactionID, at ordinal: Ordinal) -> Bool {

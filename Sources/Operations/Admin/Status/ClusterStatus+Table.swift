@@ -23,6 +23,9 @@ extension ClusterStatus {
         let place = isElsewhere == true ? ["address"] : ["admin", "pid"]
         var states = (everyShard ? [] : shardStates) + (changes?.rows ?? [])
         if let versionText { states.append(["version", versionText.shortened(to: 60)]) }
+        if nodes.compactMap(\.versions?.active).max() == .first {
+            states += Self.faultsOfFirstVersion.map { ["", $0] }
+        }
         if let backup {
             let age = backup.ageSeconds.map { "\(Int($0.rounded()).timeText) old" } ?? "incomplete or stopped"
             states.append(["backup", "\(age), in \(backup.place)".shortened(to: 60)])
@@ -42,10 +45,17 @@ extension ClusterStatus {
             + (everyShard ? shardRows.text : "") + Table(rows: states).text.naming(workspace: workspace.explicitPath)
     }
 
+    private static let faultsOfFirstVersion = [
+        "until the upgrade, refunds pass a payee's block, payments that",
+        "cannot be paid reveal blocks, banks miss a sender's",
+        "cancellation, and gateways with old files take revoked keys",
+    ]
+
     /// The active cluster version, and how far an upgrade has come.
     private var versionText: String? {
         let all = nodes.compactMap(\.versions)
-        guard let active = all.map(\.active).max(), let highest = all.map(\.highest).max() else { return nil }
+        guard let active = all.map(\.active).max() else { return nil }
+        let highest = all.map(\.highest).reduce(.highest, max)
         if let required = all.map(\.required).max(), required > active {
             return "\(active), upgrading to \(required): suanpan admin upgrade"
         }

@@ -106,6 +106,9 @@ final class CallerConnection {
             rate: kind == .authorisation ? listener.authorisationRate : listener.rate, start: .now())
         open = request
         try count()
+        guard listener.knowsRevocations || isHealth else {
+            throw .later(.serviceUnavailable, GatewayServer.lacksRevocations)
+        }
         try request.rate.take(for: caller, now: request.start)
         try take(1, of: listener.requests)
         if request.isBulk { try take(1, of: listener.bulkRequests) }

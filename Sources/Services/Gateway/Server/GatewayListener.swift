@@ -31,6 +31,8 @@ final class GatewayListener {
     private(set) var refusedHandshakes = 0
     private(set) var handshakeCount = 0
     private(set) var isStopping = false
+    /// False until the lists in use include those of the nodes.
+    var knowsRevocations = false
 
     private let log: Logger
     private let loop: any EventLoop
@@ -180,6 +182,7 @@ final class GatewayListener {
         var lines = [GatewayService.Check.store, .cluster].compactMap { check in
             checks[check, default: "not checked yet"].map { "\(check): \(withErrors ? $0 : "unavailable")\n" }
         }
+        if !knowsRevocations { lines.append("\(GatewayServer.lacksRevocations)\n") }
         if isStopping { lines.append("the gateway is stopping\n") }
         guard !lines.isEmpty else { return HTTPResponse("ok\n") }
         return HTTPResponse(lines.joined(), status: .serviceUnavailable)

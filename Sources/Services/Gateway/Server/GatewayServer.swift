@@ -12,6 +12,28 @@ import SuanpanTLS
 package final class GatewayServer: Sendable {
     private typealias Listener = NIOLoopBound<GatewayListener>
 
+    /// Where the server gets its certificate, and whom it trusts. It calls each closure every second.
+    package struct CredentialSource: Sendable {
+        let read: @Sendable () throws -> TLSCredentials
+        let isComplete: @Sendable () -> Bool
+        let fetchRevocations: @Sendable () async throws -> Void
+
+        /// - Parameters:
+        ///   - read: reads the files, and adds the revocation lists that were fetched.
+        ///   - isComplete: whether lists were ever fetched. Until then a caller may have a revoked key, and gets 503.
+        package init(
+            read: @escaping @Sendable () throws -> TLSCredentials,
+            isComplete: @escaping @Sendable () -> Bool = { true },
+            fetchRevocations: @escaping @Sendable () async throws -> Void = {}
+        ) {
+            self.read = read
+            self.isComplete = isComplete
+            self.fetchRevocations = fetchRevocations
+        }
+    }
+
+    package static let lacksRevocations = "no node has said yet which certificates are revoked"
+
     /// How long a stop waits for open requests. Then it cancels them, and they respond with what they know.
     private static let grace = Duration.seconds(5)
     /// Behind a slower store, authorisations time out. So the gateway is not healthy.
@@ -21,7 +43,7 @@ package final class GatewayServer: Sendable {
     private let hosts: [String]
     private let adminHost: String
     private let port, adminPort: Int
-    private let credentials: @Sendable () throws -> TLSCredentials
+    private let credentials: CredentialSource
     private let cluster: ClusterID
     private let limits: GatewayLimits
     private let log: Logger
@@ -30,11 +52,9 @@ package final class GatewayServer: Sendable {
     /// - Parameters:
     ///   - hosts: the IP addresses for HTTPS, at least one.
     ///   - port: with 0, the system chooses one. So it does for `adminPort`.
-    ///   - credentials: reads the files. The server calls it every second.
     package init(
         service: GatewayService, hosts: [String], port: Int, adminHost: String = "127.0.0.1", adminPort: Int,
-        credentials: @escaping @Sendable () throws -> TLSCredentials, cluster: ClusterID, limits: GatewayLimits,
-        log: Logger
+        credentials: CredentialSource, cluster: ClusterID, limits: GatewayLimits, log: Logger
     ) {
         self.service = service
         self.hosts = hosts
@@ -49,8 +69,7 @@ package final class GatewayServer: Sendable {
 
     package convenience init(
         gateway: Gateway, hosts: [String], port: Int, adminHost: String, adminPort: Int,
-        credentials: @escaping @Sendable () throws -> TLSCredentials, cluster: ClusterID, requestsPerSecond: Int,
-        log: Logger, requestLog: Logger?
+        credentials: CredentialSource, cluster: ClusterID, requestsPerSecond: Int, log: Logger, requestLog: Logger?
     ) {
         var service = GatewayService(gateway)
         service.requestLog = requestLog
@@ -65,11 +84,15 @@ package final class GatewayServer: Sendable {
     ///
     /// - Throws: `SocketError` if it cannot listen, or why the credentials cannot be used.
     package func run(ready: @Sendable (_ port: Int, _ adminPort: Int) -> Void = { _, _ in }) async throws {
-        let first = try credentials()
+        // A gateway that has fetched the lists before also starts while the cluster is down.
+        try? await credentials.fetchRevocations()
+        let isComplete = credentials.isComplete()
+        let first = try credentials.read()
         try first.check()
         let listener = try await loop.submit { [self] in
             let made = try GatewayListener(
                 service: service, limits: limits, credentials: first, cluster: cluster, log: log, on: loop)
+            made.knowsRevocations = isComplete
             return Listener(made, eventLoop: loop)
         }.get()
         let pages: [String: @Sendable () -> HTTPResponse] = [
@@ -89,7 +112,7 @@ package final class GatewayServer: Sendable {
             group.addTask { await Self.returnFreedMemory() }
             for check in GatewayService.Check.allCases {
                 // The members may be thousands, and the start does not wait for them.
-                if check != .members { await run(check, for: listener) }
+                if check != .members, check != .revocations { await run(check, for: listener) }
                 group.addTask {
                     while (try? await Task.sleep(for: .seconds(1))) != nil { await self.run(check, for: listener) }
                 }
@@ -138,9 +161,14 @@ package final class GatewayServer: Sendable {
             case .cluster: try await service.checkCluster()
             case .members: try await service.checkMembers()
             case .rates: try service.checkRates()
+            case .revocations: try await credentials.fetchRevocations()
             case .certificates:
-                let files = try await NIOThreadPool.singleton.runIfActive(credentials)
-                try await loop.submit { try listener.value.use(files) }.get()
+                let isComplete = credentials.isComplete()
+                let files = try await NIOThreadPool.singleton.runIfActive(credentials.read)
+                try await loop.submit {
+                    try listener.value.use(files)
+                    listener.value.knowsRevocations = isComplete
+                }.get()
             }
         } catch {
             failure = "\(error)"

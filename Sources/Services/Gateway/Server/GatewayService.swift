@@ -8,7 +8,7 @@ import SuanpanHTTP
 /// What a `GatewayServer` needs of a gateway. With the defaults, a test runs a server without cluster and store.
 package struct GatewayService: Sendable {
     /// What the server checks every second.
-    enum Check: CaseIterable { case store, cluster, certificates, rates, members }
+    enum Check: CaseIterable { case store, cluster, revocations, certificates, rates, members }
 
     /// Its last argument says whether the caller is still connected.
     let respond: @Sendable (HTTPRequest, Authority, @escaping @Sendable () -> Bool) async -> FaultyResponse

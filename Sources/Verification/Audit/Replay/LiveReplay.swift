@@ -265,6 +265,8 @@ package final class LiveReplay {
     }
 
     /// The epoch of the last applied entry of a clearing shard.
+    package func clusterVersion(of shard: ShardID) -> ClusterVersion { model(shard).clusterVersion }
+
     package func epoch(of shard: ShardID) -> Epoch { model(shard).epoch }
 
     // MARK: Windows

@@ -30,20 +30,22 @@ struct BlockList {
         return rows[number]!.scope.rawValue & bit != 0
     }
 
-    /// The second part of rule 10.
-    func refusal(of record: RecordBytes) -> Outcome? {
+    /// Rule 18. In version 1, it is the second part of rule 10.
+    func refusal(of record: RecordBytes, in version: ClusterVersion) -> Outcome? {
         let isRefund = record.kind == RecordBytes.Kind.refund
-        guard !rows.isEmpty, !isRefund || record.field(at: 52, UInt16.self) == 65_535 else { return nil }
-        if stops(record) { return .blockedByAuthority }
+        let isVerified = isRefund && record.field(at: 52, UInt16.self) != 65_535
+        guard !rows.isEmpty, !isVerified || version >= .second else { return nil }
+        if !isVerified && has(1, record.debtor, record.field(at: 56)) || stopsPayee(record) {
+            return .blockedByAuthority
+        }
         func lacksToken(at offset: Int, of participant: UInt64, scope: Int) -> Bool {
             record.field(at: offset, UInt64.self) == 0 && counts[participant].map { $0[scope] + $0[3] > 0 } == true
         }
-        if lacksToken(at: 56, of: record.debtor, scope: 1) { return .accountMissing }
+        if !isVerified, lacksToken(at: 56, of: record.debtor, scope: 1) { return .accountMissing }
         return isRefund && lacksToken(at: 64, of: record.creditor, scope: 2) ? .accountMissing : nil
     }
 
-    private func stops(_ record: RecordBytes) -> Bool {
-        if has(1, record.debtor, record.field(at: 56)) { return true }
+    private func stopsPayee(_ record: RecordBytes) -> Bool {
         let account: UInt64 = record.field(at: 64)
         if has(2, record.creditor, account) { return true }
         let isSourceLeg =

@@ -218,7 +218,7 @@ struct RecordRule {
         if accounts[debtor].currency != record.currency || accounts[creditor].currency != record.currency {
             return .currencyNotAccepted
         }
-        if let refusal = model.blocks.refusal(of: record) { return refusal }
+        if model.clusterVersion < .second, let refusal = model.blocks.refusal(of: record, in: .first) { return refusal }
         var cap: Cap?
         if instructing != debtor, let (row, scope) = model.permission(of: instructing, over: debtor) {
             let permission = model.permissions.base[row]
@@ -239,8 +239,8 @@ struct RecordRule {
         return pay(record, debtor, creditor, cap, ordinal, day)
     }
 
-    /// Rules 12 to 17: whether the debtor has enough money, whether the product allows the payment, and whether it
-    /// needs authorisation.
+    /// Rules 12 to 18: whether the debtor has enough money, whether the product allows the payment, whether its
+    /// authoriser is available, and whether a block stops it.
     @inline(__always)
     private func pay(
         _ record: RecordBytes, _ debtor: Int, _ creditor: Int, _ cap: Cap?, _ ordinal: UInt64, _ day: Int
@@ -251,10 +251,16 @@ struct RecordRule {
         if accounts[debtor].available < money { return .insufficientFunds }
         if sponsor >= 0, accounts[sponsor].available < money { return .insufficientFunds }
         if let refusal = model.productRefusal(of: record, ordinal) { return refusal }
+        if record.authorisedBy != .nobody, let refusal = model.reservationRefusal(of: record, day: day) {
+            return refusal
+        }
+        if model.clusterVersion >= .second, let refusal = model.blocks.refusal(of: record, in: .second) {
+            return refusal
+        }
         if record.authorisedBy == .nobody {
             model.post(record.amount, from: debtor, to: creditor)
-        } else if let refusal = model.reserve(record, ordinal: ordinal, day: day, cap: cap?.scope ?? 0) {
-            return refusal
+        } else {
+            model.reserve(record, ordinal: ordinal, day: day, cap: cap?.scope ?? 0)
         }
         model.products.taken(record, ordinal)
         if let cap { model.capSums[cap.key, default: 0] += record.amount }

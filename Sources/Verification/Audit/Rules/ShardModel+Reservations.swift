@@ -52,9 +52,8 @@ extension ShardModel {
 
     // MARK: - Reserving
 
-    /// Rules 15 to 17: reserves a payment that needs authorisation. Returns `nil`, or why the authoriser is
-    /// unavailable.
-    func reserve(_ record: RecordBytes, ordinal: UInt64, day: Int, cap: UInt8) -> Outcome? {
+    /// Rules 15 to 17: why a payment that needs authorisation cannot be reserved; `nil` if it can.
+    func reservationRefusal(of record: RecordBytes, day: Int) -> Outcome? {
         let authoriser = accountRows.find(record.authoriser)
         let authorisations = accounts[authoriser].authorisations
         let latest = record.acceptBy == 0 ? UInt64.max : acceptBy(record, day: day)
@@ -71,11 +70,17 @@ extension ShardModel {
         guard authorisations.next <= ledgerTime, waiting + asking < Self.room - reservations.count else {
             return record.authorisedBy == .debtor ? .debtorOffline : .creditorOffline
         }
+        return nil
+    }
+
+    func reserve(_ record: RecordBytes, ordinal: UInt64, day: Int, cap: UInt8) {
+        let authoriser = accountRows.find(record.authoriser)
+        let authorisations = accounts[authoriser].authorisations
+        let latest = record.acceptBy == 0 ? UInt64.max : acceptBy(record, day: day)
         if authorisations.next != 0 { accounts.base[authoriser].authorisations.next = ledgerTime &+ Self.pause }
         let time = max(record.timeoutOrReason, UInt64(authorisations.responseTimeout))
         let deadline = min(ledgerTime &+ time * 100_000, latest)
         hold(Reservation(payment: record.instruction, ordinal: ordinal, deadline: deadline, cap: cap))
-        return nil
     }
 
     /// Keeps a reservation, and takes its money from what the debtor may still pay.
@@ -104,7 +109,7 @@ extension ShardModel {
         guard let position = reservations.index(forKey: record.id) else { return nil }
         let reservation = reservations[position].value
         let isLate = ledgerTime > reservation.deadline
-        guard var outcome = Self.end(of: reservation, by: record, isLate: isLate) else { return nil }
+        guard var outcome = end(of: reservation, by: record, isLate: isLate) else { return nil }
         if outcome == .accepted { outcome = missingRight(of: reservation.payment) ?? .accepted }
         reservations.remove(at: position)
         count(reservation, -1)
@@ -138,15 +143,16 @@ extension ShardModel {
     }
 
     /// The table of ends; `nil` if the record cannot end this reservation.
-    private static func end(of reservation: Reservation, by record: RecordBytes, isLate: Bool) -> Outcome? {
+    private func end(of reservation: Reservation, by record: RecordBytes, isLate: Bool) -> Outcome? {
         let timeout: Outcome = reservation.debtorAuthorises ? .debtorTimeout : .creditorTimeout
-        if record.isQueryOrVoid { return isLate ? timeout : .voided }
+        if record.isQueryOrVoid { return clusterVersion >= .second ? nil : isLate ? timeout : .voided }
         // A signing's agreement number does not belong to the body, but it may be invalid.
         guard record.hasRightOwnFields, record.hasBody(of: reservation.payment) else { return nil }
         switch record.act {
         case .approval: return isLate ? timeout : .accepted
-        case .cancellation where !reservation.debtorAuthorises: return isLate ? timeout : .voided
-        case .decline: return bankReason(record).map { isLate ? timeout : $0 }
+        case .cancellation where !reservation.debtorAuthorises || clusterVersion >= .second:
+            return isLate ? timeout : .voided
+        case .decline: return Self.bankReason(record).map { isLate ? timeout : $0 }
         case .expiry: return isLate ? timeout : nil
         default: return nil
         }

@@ -31,6 +31,7 @@ struct AcknowledgedOutcomes: Invariant {
     ) -> String? {
         guard decision.shard == shard else { return "shard \(shard) decides this id" }
         guard let outcome = decision.outcome, let answer = decision.status else { return "a code is not known" }
+        if instruction.kind == .queryOrVoid, outcome == .reserved { return "the reply to a void must be final" }
         let stored = { replay.instruction(of: shard, at: LogIndex(decision.index), slot: Int(decision.slot)) }
         switch answer {
         case .decided:

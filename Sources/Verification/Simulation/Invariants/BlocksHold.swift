@@ -4,12 +4,14 @@ import SuanpanClearingModel
 /// a ledger and its model.
 struct BlocksHold: Invariant {
     static let rule =
-        "a block stops every new payment that is or may be of its account but a verified refund, from the version that "
-        + "sets it to the one that lifts it, and stops no other"
+        "a block stops every new payment that is or may be of its account but a verified refund from it, from the "
+        + "version that sets it to the one that lifts it, and stops no other"
     private(set) var tally = Tally()
 
     /// - Parameter changes: the blocks that the shard knew when it decided the record; `nil` = that is not certain.
-    mutating func decided(_ record: Instruction, _ outcome: Outcome, changes: [AccountBlock]?) -> String? {
+    mutating func decided(
+        _ record: Instruction, _ outcome: Outcome, changes: [AccountBlock]?, in version: ClusterVersion
+    ) -> String? {
         guard record.act == .payment, record.kind?.isPayment == true,
             [.accepted, .reserved, .blockedByAuthority, .accountMissing].contains(outcome)
         else { return nil }
@@ -30,13 +32,14 @@ struct BlocksHold: Invariant {
         let hidesPayer = record.debtorAccount == 0 && scopes(at: record.id.debtor).contains(where: \.stopsPaying)
         let hidesPayee =
             isRefund && record.creditorAccount == 0 && scopes(at: record.creditor).contains(where: \.stopsReceiving)
+        let isVerified = isRefund && !record.isUnverifiedRefund
         let expected: [Outcome] =
-            if isRefund, !record.isUnverifiedRefund {
+            if isVerified, version == .first {
                 [.accepted, .reserved]
-            } else if payer.stopsPaying || payee.stopsReceiving {
+            } else if payer.stopsPaying && !isVerified || payee.stopsReceiving {
                 [.blockedByAuthority]
             } else {
-                hidesPayer || hidesPayee ? [.accountMissing] : [.accepted, .reserved]
+                hidesPayer && !isVerified || hidesPayee ? [.accountMissing] : [.accepted, .reserved]
             }
         if expected.contains(outcome) { return nil }
         return "\(record.id) is \(outcome.name), but the payer's block is \(payer), and the payee's \(payee)"

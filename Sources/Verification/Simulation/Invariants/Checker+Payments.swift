@@ -11,6 +11,7 @@ extension Checker {
         let window = replay.windows(of: shard).open
         let end = replay.nextOrdinal(of: shard)
         let blockChanges = isAgain ? nil : replay.blockChanges(knownTo: shard)
+        let version = replay.clusterVersion(of: shard)
         var ordinal = first
         while ordinal < end, violation == nil {
             if let (record, decision) = replay.decided(ordinal, in: shard) {
@@ -21,8 +22,14 @@ extension Checker {
                 }
                 if !isAgain {
                     if decision.outcome == .accepted || decision.outcome == .reserved { checkDebit(record, in: shard) }
-                    report(BlocksHold.self, blocksHold.decided(record, decision.outcome, changes: blockChanges))
+                    report(
+                        BlocksHold.self,
+                        blocksHold.decided(record, decision.outcome, changes: blockChanges, in: version))
+                    report(BlocksComeLast.self, blocksComeLast.decided(record, decision.outcome, in: shard, replay))
                 }
+                report(
+                    EndsAreNotified.self,
+                    endsAreNotified.decided(record, decision.outcome, at: ordinal, in: shard, replay))
                 checkProduct(of: record, decision.outcome)
             }
             ordinal = ordinal.next

@@ -112,6 +112,8 @@ package final class Checker {
     var identifiersStay = IdentifiersStay()
     var noLostUpdate = NoLostUpdate()
     var blocksHold = BlocksHold()
+    var blocksComeLast = BlocksComeLast()
+    var endsAreNotified = EndsAreNotified()
     var equalSortedRuns = EqualSortedRuns()
     var sortedRunsComplete = SortedRunsComplete()
     var keptEntries = KeptEntries()
@@ -162,7 +164,8 @@ package final class Checker {
             servedDuringFaults, majorityCommits, shortQueues,
             realTimeOrder, boundedMemory, notifiedPayments, equalReports, netPositions, closedWindows, prefundedOnly,
             settledOnce, moneyAtCentralBank, onlyPartiesLearn, rightsAtAcceptance, timeoutsRun, identifiersStay,
-            blocksHold, equalSortedRuns, sortedRunsComplete, keptEntries, mapConverges, oneHistory,
+            blocksHold, blocksComeLast, endsAreNotified, equalSortedRuns, sortedRunsComplete, keptEntries, mapConverges,
+            oneHistory,
             recoveryMakesNoMoney, noLostUpdate, successorCanWin, oldImagesWait,
         ]
         return Coverage(rows: (invariants + products.all).map { $0.coverage })

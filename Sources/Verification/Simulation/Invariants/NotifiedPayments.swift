@@ -28,7 +28,7 @@ package struct FeedInterest: Sendable, CustomStringConvertible {
         if wants(.instructed, record.id.instructing) { return true }
         if record.kind == .notice { return outcome == .noted && wants(.notices, record.creditor) }
         if outcome.isAccepted { return wants(.debits, record.id.debtor) || wants(.credits, record.creditor) }
-        // The authoriser is not notified of voided payments, because a `queryOrVoid` does not name it.
+        // A `queryOrVoid` names no authoriser.
         return record.act?.isEnd == true && (watches || wants(.authorisations, record.authoriser))
     }
 

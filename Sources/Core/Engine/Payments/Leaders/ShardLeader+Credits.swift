@@ -124,8 +124,7 @@ extension ShardLeader {
         watchLinks()
         if !isQuiet { isQuiet = isAtRest(router.windows) }
         if owesTime() || owesVersion { isQuiet = false }
-        // On a full disk, timeouts wait like credits and markers. Many thousands of them may be due.
-        if !replicas.isDiskFull { endOverdue() }
+        endReservations()
         pullDirectory(newest)
         learnRules(newest: newest.version)
         // No business day opens or closes before the directory's first page of the epoch. Then it does at once.

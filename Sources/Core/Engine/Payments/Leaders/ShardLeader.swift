@@ -56,10 +56,12 @@ final class ShardLeader: NodePart {
     /// True if a tick found this shard at rest, and nothing has arrived or was applied since. Then the end of a loop
     /// iteration has nothing to do for this shard.
     var isQuiet = false
-    /// Whether this leader has records in flight that end overdue payments, and when it last checked for such payments.
-    var isEndingOverdue = false
+    /// The applied requests that void reserved payments, and wait for their cancellation. See `continueVoids`.
+    var voids: [PendingCheck] = []
+    /// Whether this leader has records of its own in flight, and when it last checked for overdue payments.
+    var isEndingReservations = false
     var overdueCheckedAt = MonotonicTime(0)
-    /// When this leadership began, or when the shard last went on after a stall. See `endOverdue`.
+    /// When this leadership began, or when the shard last went on after a stall. See `overduePayments`.
     private(set) var resumedAt: MonotonicTime
     var responseDelay = ResponseDelay()
     /// How long this leader's last applied entry took; at first, the empty entry of its term.
@@ -163,7 +165,7 @@ final class ShardLeader: NodePart {
     /// next leader. So the refusal of their requests says that the result is in doubt. The client then sends the same
     /// ids again.
     func refuseAll() {
-        let inDoubt = proposed.flatMap { $0.entry.requests }
+        let inDoubt = exchange(&voids, with: []).map(\.request) + proposed.flatMap { $0.entry.requests }
         if !inDoubt.isEmpty { RareEvent.refusedInDoubt.happened() }
         for request in inDoubt { refuse(request, inDoubt: true) }
         proposed.removeAll()
@@ -195,7 +197,7 @@ final class ShardLeader: NodePart {
     /// Resets the state of the credit streams and the stamps to what is applied and proposed.
     private func forgetStaged() {
         isQuiet = false
-        isEndingOverdue = false
+        isEndingReservations = false
         mayOweCredits = true
         sequence = EntrySequence(
             ledgerTime: sequence.ledgerTime, nextOrdinal: ledger.nextOrdinal + queuedRecords,

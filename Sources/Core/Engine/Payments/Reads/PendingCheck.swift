@@ -30,7 +30,9 @@ final class PendingCheck {
     /// The submitted records that are not compared yet, with their positions in `decisions`. For a query or a fetch,
     /// records that contain only the id.
     var open: ArraySlice<(position: Int, record: Instruction)> = []
-    /// The ordinals of their originals.
+    /// The ids of reserved payments that the request voids. The check begins when these payments have ended.
+    private(set) var voided: [TransactionID] = []
+    /// The ordinals of the originals of `open`.
     private(set) var ordinals: ArraySlice<Ordinal> = []
     /// Whether the present read of the log counts towards `Limits.originalReads`.
     var countsAsRead = false
@@ -65,6 +67,9 @@ final class PendingCheck {
                 // After a business day has closed, apply returns `dayClosed` for every id of that day. But the payment
                 // may have been accepted while the day was open. Then the sender must get the first result. Otherwise
                 // the sender may pay a second time, under another id.
+                unlocated.append((position, record))
+            } else if decision.outcome == .reserved, record.kind == .queryOrVoid {
+                voided.append(record.id)
                 unlocated.append((position, record))
             } else {
                 open.append((position, record))
