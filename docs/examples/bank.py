@@ -10,7 +10,7 @@ gateway, journal = env["SUANPAN_GATEWAY"], env.get("SUANPAN_JOURNAL", "bank.json
 tls = {"cert": (env["SUANPAN_CERT"], env["SUANPAN_KEY"]), "verify": env["SUANPAN_CA"]}
 session = requests.Session()  # It keeps its connections. A TLS handshake costs more than a payment.
 ACCOUNTS = {"6222 0212 3456 7890": 1000_00}  # With the opening balance, in minor units.
-HOLD_SECONDS = 30  # Then it asks what has become of a request. No event tells that a sender has cancelled.
+HOLD_SECONDS = 30  # Then it asks what has become of a request. Cluster version 1 tells of no cancellation.
 
 def call(method, path, ends=(200,), **more):
     while True:  # No reply, 202, 429 and 5xx decide nothing: send the same request again.

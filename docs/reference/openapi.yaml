@@ -171,9 +171,9 @@ paths:
         Hold the funds, then approve. Book nothing from this response: book from `/v1/events`, once for each `ledgerId`.
         Release the funds after `rejected`, and after 404: the sender has cancelled a request that you have seen.
 
-        No event tells you that the sender has cancelled. So decline a request that you have held for too long, even
-        if you have approved it. After `accepted`, keep the funds for the event. After 410, read your statements.
-        Never release by your clock alone.
+        If the sender cancels, you get the event `rejection`, but not under cluster version 1. There, decline a request
+        that you have held for too long, even if you have approved it. After `accepted`, keep the funds for the event.
+        After 410, read your statements. Never release by your clock alone.
       parameters:
         - $ref: "#/components/parameters/id"
         - $ref: "#/components/parameters/wait"

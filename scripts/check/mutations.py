@@ -7,7 +7,6 @@
 
 The copy also has the invented cluster version of Tests/NextVersion.
 
-  next                     builds the program that knows this version, and prints its path
   upgrades FROM OPTION...  runs the simulator with these options, on nodes that go forth and back between the cluster
                            version FROM and the next one, and upgrade
 
@@ -187,9 +186,9 @@ def write_copy(mutations):
                 shutil.copymode(ROOT / path, file)
 
 
-def build(mutations, product="simulator"):
+def build(mutations):
     write_copy(mutations)
-    command = [COPY / "scripts/build/swift.sh", "build", "--product", product]
+    command = [COPY / "scripts/build/swift.sh", "build", "--product", "simulator"]
     if subprocess.run(command, stdout=sys.stderr).returncode != 0:
         sys.exit(f"The mutated sources in {COPY} do not build.")
 
@@ -291,7 +290,7 @@ def main():
         build(read_all())
         os.execve(SIMULATOR, [SIMULATOR, *sys.argv[3:]], os.environ | {"SUANPAN_UPGRADES": sys.argv[2]})
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("command", choices=["check", "run", "rates", "next", "upgrades"])
+    parser.add_argument("command", choices=["check", "run", "rates", "upgrades"])
     parser.add_argument("names", nargs="*", default=[], metavar="NAME", help="default: all mutations")
     parser.add_argument("--workers", type=int, default=len(os.sched_getaffinity(0)), help="default: one for each core")
     arguments = parser.parse_intermixed_args()
@@ -300,9 +299,6 @@ def main():
         parser.error(f"Tests/Mutations has no {', '.join(sorted(unknown))}")
     if arguments.command == "check":
         return
-    if arguments.command == "next":
-        build(mutations, "suanpan")
-        return print(SIMULATOR.with_name("suanpan"))
     chosen = [one for one in mutations if not arguments.names or one.name in arguments.names]
     if any(one.worlds for one in chosen):
         build(mutations)

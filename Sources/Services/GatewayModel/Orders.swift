@@ -217,7 +217,7 @@ package struct RefundOrder: Sendable {
         if known.amount != originalAmount {
             return Problem(pointer: "#/originalAmount", "the original has paid \(known.amount) minor units")
         }
-        // A verified refund passes blocks. So it must go back exactly the way that the money has come.
+        // A verified refund passes its payer's block. So it must go back exactly the way that the money has come.
         let advice = "the original has another account: leave this field out"
         if refund.debtorAccount != known.creditorAccount { return Problem(pointer: "#/debtor/account", advice) }
         return refund.creditorAccount == known.debtorAccount ? nil : Problem(pointer: "#/creditor/account", advice)

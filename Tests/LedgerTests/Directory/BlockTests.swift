@@ -104,7 +104,7 @@ struct BlockTests {
 
     @Test func version1KeepsItsRules() {
         let old = ShardDriver()
-        old.load(participants: [bank(1), bank(2)])
+        old.load([bank(1), bank(2)])
         old.load(blocks: [BlockRow(number: 0, block: block(2, 7))])
         old.open(testDay)
         let refund = Instruction.refund(1, of: next(from: 2, to: 1), id: payment(1, 2, 1, sequence: 1).id)

@@ -31,7 +31,7 @@ for try await batch in client.events(of: bank, filter: [.authorisations, .credit
             responses.addTask {
                 if request.amount <= 1_000_00 {
                     // A real bank holds the payer's funds first, and releases them if the outcome is final and not
-                    // `accepted`. It declines a request that it has held for long, because no event tells of a void.
+                    // `accepted`. Under cluster version 1, no event tells of a void: it declines what it has held for long.
                     _ = try await retrying { try await client.approve(request) }
                 } else {
                     _ = try await retrying { try await client.decline(request, reason: .accountLimitExceeded) }

@@ -11,7 +11,7 @@ struct BlockCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "block", abstract: "Stop the payments of accounts, by an authority's order.",
         discussion: """
-            Every shard rejects new payments of a blocked account with blockedByAuthority (RR04). Refunds are exempt, \
+            Every shard rejects new payments of a blocked account with blockedByAuthority (RR04). It may still refund, \
             and what is reserved may still be accepted. See docs/operating/blocks.md.
 
             Example:

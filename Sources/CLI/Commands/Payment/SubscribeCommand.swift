@@ -15,8 +15,7 @@ struct SubscribeCommand: AsyncParsableCommand {
         commandName: "subscribe", abstract: "Show a participant's payments as they are decided, until Ctrl-C.",
         discussion: """
             These are the payments that it pays, receives or has instructed. With --authorisations, the command also \
-            shows a bank's authorisation requests, every reservation of its money, and how they ended. If the sender \
-            voids a payment, the bank is not notified.
+            shows a bank's authorisation requests, every reservation of its money, and how they ended.
 
             At the end, the command says how to continue from the same cursor. With --json, each payment has a \
             'cursor' that --from takes. After a disaster, a line with 'lostAfter' takes back the earlier payments of \

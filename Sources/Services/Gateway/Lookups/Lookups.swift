@@ -95,8 +95,8 @@ final class Lookups: GatewayPart {
         } catch let error where [.notFound, .expired].contains(Problem(error).code) {
             let lines = try await inbox.lines(of: party, sequences: [id.sequence]).filter { $0.payment.id == id }
             guard var line = lines.first(where: \.decision.isFinal) ?? lines.first else { return nil }
-            // The sender has cancelled this request. Its creditor is not told so, and may still respond to it. Once
-            // the cluster has forgotten the day, the inbox may just lack the end, so that outcome is not final.
+            // The sender has cancelled this request, and cluster version 1 does not tell the creditor, which may still
+            // respond. Once the cluster has forgotten the day, the inbox may just lack the end, so that is not final.
             let end = Problem(error).code == .notFound ? Outcome.voided : .notReserved
             if !line.decision.isFinal { line.decision.outcomeCode = end.rawValue }
             return try await views(of: [line]).first

@@ -30,7 +30,7 @@ struct BlockList {
         return rows[number]!.scope.rawValue & bit != 0
     }
 
-    /// Rule 18. In version 1, it is the second part of rule 10.
+    /// Rule 17. Version 1 applies it after rule 10.
     func refusal(of record: RecordBytes, in version: ClusterVersion) -> Outcome? {
         let isRefund = record.kind == RecordBytes.Kind.refund
         let isVerified = isRefund && record.field(at: 52, UInt16.self) != 65_535

@@ -52,7 +52,7 @@ extension ShardModel {
 
     // MARK: - Reserving
 
-    /// Rules 15 to 17: why a payment that needs authorisation cannot be reserved; `nil` if it can.
+    /// Rules 14 to 16: why a payment that needs authorisation cannot be reserved; `nil` if it can.
     func reservationRefusal(of record: RecordBytes, day: Int) -> Outcome? {
         let authoriser = accountRows.find(record.authoriser)
         let authorisations = accounts[authoriser].authorisations
