@@ -58,16 +58,18 @@ struct VoidTests {
         #expect(try [1, 2, 3].map(outcome) == [.reserved, .accepted, .accepted])
     }
 
-    @Test func moreVoidsThanOneEntryOfTheLeaderTakes() throws {
-        let asked = (1...6_000).map { request($0) }
-        for (number, records) in [(1, asked), (2, asked.map { Instruction.queryOrVoid($0.id) })] {
-            var writer = WireWriter()
-            Submit.encode(request: UInt64(number), shard: shard, records, into: &writer)
-            cluster.send(writer.bytes, from: sender)
-            _ = try outcome(of: UInt64(number))
-        }
-        #expect(sender.decisions[1]?.allSatisfy { $0.outcome == .reserved } == true)
-        #expect(sender.decisions[2]?.allSatisfy { $0.outcome == .voided } == true)
+    @Test func theOtherRecordsOfTheRequestKeepTheirDecisions() throws {
+        let asked = (1...50).map { request($0) }
+        let plain = payment(1, 2, 1, sequence: 99, day: scenario.day)
+        let voids = asked.map { Instruction.queryOrVoid($0.id) }
+        var writer = WireWriter()
+        Submit.encode(request: 1, shard: shard, asked + voids + [plain] + voids, into: &writer)
+        cluster.send(writer.bytes, from: sender)
+        _ = try outcome(of: 1)
+        let decisions = try #require(sender.decisions[1])
+        let voided = [Outcome?](repeating: .voided, count: 50)
+        #expect(decisions.map(\.outcome) == asked.map { _ in .reserved } + voided + [.accepted] + voided)
+        #expect(decisions[100].status == .decided)
     }
 
     @Test func noClientCancelsWhatTheDebtorAuthorises() throws {

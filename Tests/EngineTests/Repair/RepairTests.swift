@@ -320,11 +320,11 @@ final class TestPeer {
         client = TestClient([.node(replica.node)])
         self.cluster = cluster
         self.machine = machine
-        cluster.connect(
-            client, to: machine.node,
-            hello: Hello(
-                cluster: cluster.topology.cluster, side: .peer, replica: replica, name: "test",
-                digest: TopologyDigest(cluster.firstMap)))
+        var hello = Hello(
+            cluster: cluster.topology.cluster, side: .peer, replica: replica, name: "test",
+            digest: TopologyDigest(cluster.firstMap))
+        hello.requiredVersion = cluster.firstMap.requiredVersion
+        cluster.connect(client, to: machine.node, hello: hello)
     }
 
     /// Sends a `NodeHeartbeat` with an empty replica of shard 1. Before that, the node takes no entries from this peer.
