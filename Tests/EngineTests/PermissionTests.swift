@@ -92,7 +92,7 @@ struct PermissionTests {
         try expect("..........", BackupRequest(to: NodeID(1), shard: shard, mapNumber: 1, part: .base))
         // No replica waits for a restore.
         try expect("..........", RestoreRequest(to: NodeID(1), epoch: .zero, stretch: .blank, base: .blank))
-        try expect("DCIXMASORB", RevocationsRequest(to: NodeID(1)))
+        try expect("DCIXMASORN", RevocationsRequest(to: NodeID(1)))
         try expect(".......O..", NodeRequest(.status, to: NodeID(1)))
         let absent = ShardID(9)
         for operation in [

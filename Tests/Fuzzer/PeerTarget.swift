@@ -42,6 +42,7 @@ private let values: [FrameType: any WireValue.Type] = [
     .creditConfirmation: CreditConfirmation.self, .snapshotReply: SnapshotReply.self, .admission: Admission.self,
     .repairRequest: RepairRequest.self, .repairReply: RepairReply.self, .nodeReport: NodeReport.self,
     .removal: Removal.self, .resyncRequest: ResyncRequest.self, .resyncReply: ResyncPage.self,
+    .revocationsReply: RevocationLists.self,
 ]
 
 /// Puts the checksums of the entries right, if the first message is an append. Their headers precede all payloads.
