@@ -22,14 +22,14 @@ struct QRCodeTests {
         defer { try? FileManager.default.removeItem(at: file) }
         let (zbar, output) = (Process(), Pipe())
         zbar.executableURL = URL(filePath: "/usr/bin/env")
-        zbar.arguments = ["zbarimg", "--quiet", "--nodbus", "--raw", "--oneshot", "-Sbinary", file.path]
+        zbar.arguments = ["zbarimg", "--quiet", "--nodbus", "--raw", "--oneshot", file.path]
         zbar.standardOutput = output
         try zbar.run()
         defer { zbar.waitUntilExit() }
         return String(decoding: output.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)
     }
 
-    @Test(.needsZBar, arguments: ["1", "杭州 QR Code Symbol", String(repeating: "0123456789", count: 56)])
+    @Test(.needsZBar, arguments: ["1", "杭州 QR Code Symbol", "西湖茶馆", "老王", "谢伟", "Zoë", String(repeating: "0123456789", count: 56)])
     func aScannerReadsIt(text: String) throws {
         #expect(try scan(try #require(QRCode(text))) == text)
     }

@@ -12,6 +12,18 @@ import Testing
     private let eur: UInt16 = 978
     private let cny: UInt16 = 156
 
+    @Test func aResavedFileIsTheCleanOne() throws {
+        let ruling = "2026-11-23T10:00:00Z,EUR,CNY,void,2026-11-23T09:00:00Z,,,\n"
+        let resaved = """
+            2026-11-23 09:00:00+00:00,eur,CNY,100,775,300,200,5000.0
+            #2026-11-23T09:30:00Z,EUR,CNY,100,777,300,200,5000
+            2026-11-23T10:00:00Z,eur,cny,Void,2026-11-23 09:00:00+00:00,,,
+
+            """
+        let clean = try RateTable(csv: Array((Self.header + Self.nine + ruling).utf8))
+        #expect(try RateTable(csv: Array(("\u{FEFF}Rates\n" + Self.header + resaved).utf8)).csv == clean.csv)
+    }
+
     private func table(_ lines: String) throws(FileError) -> RateTable {
         try RateTable(csv: Array((Self.header + lines).utf8))
     }

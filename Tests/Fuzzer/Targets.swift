@@ -119,9 +119,8 @@ private func xml(_ bytes: [UInt8]) throws {
 
 private func csv(_ bytes: [UInt8]) throws {
     let debtor = id.transaction.debtor
-    _ = try? bytes.withUnsafeBytes {
-        try OwnPayments(csv: $0, of: debtor, currency: yuan, window: WindowID(1)) { PaymentID($0)?.transaction }
-    }
+    let bytes = try TextEncoding.utf8(bytes)
+    _ = try? OwnPayments(csv: bytes, of: debtor, currency: yuan, window: WindowID(1)) { PaymentID($0)?.transaction }
     let batch = try Batch(bytes, debtor: debtor, currency: yuan, key: key) {
         AgentDirectory([]).participants(Agent(identifier: $0)).first
     }

@@ -10,7 +10,7 @@ struct BatchTests {
     private let today = BusinessDay(compactText: "20261123")!
 
     private func read(_ text: String, debtor: UInt32 = 104) throws -> Batch {
-        try Batch(Array(text.utf8), debtor: ParticipantID(debtor), currency: CurrencyCode(letters: "CNY")!, key: key) {
+        try Batch(TextEncoding.utf8(Array(text.utf8)), debtor: ParticipantID(debtor), currency: CurrencyCode(letters: "CNY")!, key: key) {
             ["2": 2, "EXMPCNBJ": 2, "3": 3, "104": 104][$0].map { ParticipantID($0) }
         }
     }
@@ -48,6 +48,18 @@ struct BatchTests {
                 return number == number.rounded() ? "\(Int(number))" : "\(number)".replacing(".", with: ",")
             }.joined(separator: ";")
         }.joined(separator: "\r\n")
+    }
+
+    @Test(arguments: ["1001.0,2,7", "a,2,#N/A", "a,2,nan", "a,2,87654321.0"])
+    func aSpoiltIdentifierIsRefusedUnlessItsRowWasSent(fields: String) throws {
+        let row = "20261123,\(fields),Ann,1.00,"
+        #expect(try batch(row).review([:], open: today...today).mistakes.map(\.line) == [2])
+        #expect(try review(row + ",", after: row + ",", decision(.accepted)).mistakes.isEmpty)
+        let meant = try batch(row.replacing(/,(1001\.0|#N\/A|nan|87654321\.0)/) { ",'\($0.1)" })
+        #expect(try meant.review([:], open: today...today).mistakes.isEmpty)
+        #expect(try meant.rows[0].submission.record == batch(row).rows[0].submission.record)
+        let again = try read(meant.file(of: views(meant, [.accepted])))
+        #expect(again.review([:], open: today...today).mistakes.isEmpty)
     }
 
     @Test func aRowIsThePaymentThatJSONWouldMake() throws {

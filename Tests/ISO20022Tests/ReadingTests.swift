@@ -93,11 +93,32 @@ struct ReadingTests {
             let text = "<!DOCTYPE Document\(subset)>" + pacs008().replacing("Invoice", with: "&e30;")
             #expect(refusal(text.utf8)?.detail == "a DOCTYPE is not allowed")
             for encoding in [String.Encoding.utf16, .utf16BigEndian, .utf16LittleEndian, .utf32] {
-                #expect(refusal(try #require(text.data(using: encoding)))?.detail == "the message is not in UTF-8")
+                let detail = try #require(refusal(try #require(text.data(using: encoding)))?.detail)
+                #expect(detail == "a DOCTYPE is not allowed" || detail.contains("it has zero bytes"))
             }
         }
         let utf7 = "<?xml version='1.0' encoding='UTF-7'?>+ADw-!DOCTYPE Document+AD4-" + pacs008()
-        #expect(refusal(utf7.utf8)?.detail.contains("not well-formed") == true)
+        #expect(refusal(utf7.utf8) != nil)
+        #expect(refusal(utf7.replacing(pacs008(), with: "<a/>").utf8)?.detail == "a DOCTYPE is not allowed")
+    }
+
+    @Test func theStatedEncodingIsUsed() throws {
+        func name(declaring declared: String?, charset: String?) throws -> String? {
+            let head = declared.map { "<?xml version='1.0' encoding = \"\($0)\"?>" } ?? ""
+            // In GBK, the bytes of these two letters are 谢伟.
+            let text = head + pacs008().replacing("Zoë &amp; 老王", with: "лΰ")
+            guard case .transfers(let all) = try InboundMessage(Array(text.utf8), charset: charset).content() else { return nil }
+            return all[0].debtor.name
+        }
+        for (declared, charset) in [("GBK", nil), (nil, "gbk"), ("GB2312", "gb18030")] as [(String?, String?)] {
+            #expect(try name(declaring: declared, charset: charset) == "谢伟")
+        }
+        #expect(try name(declaring: "utf-16", charset: "utf-8") == "лΰ")
+        #expect(throws: MessageError.self) { try name(declaring: "GBK", charset: "utf-8") }
+    }
+
+    @Test(arguments: ["A & B", "A&B", "A&nbsp;B", "A < B"]) func aBareSignIsNamed(text: String) {
+        #expect(refusal(pacs008().replacing("Invoice", with: text).utf8)?.detail.contains("write &amp;") == true)
     }
 
     @Test func theWorkIsBounded() {

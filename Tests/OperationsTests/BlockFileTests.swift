@@ -23,6 +23,11 @@ struct BlockFileTests {
         #expect(try read(BlockFile.csv(blocks)) == blocks)
     }
 
+    @Test func anOrderMayBeginWithAHash() throws {
+        let blocks = try read("order,participant,accountNumber,scope\n#114,2,'1.0,Paying\n# a remark\n115,2,7,\n")
+        #expect(blocks.map(\.account) == ["10", "7"].map { key.token(of: $0, at: ParticipantID(2)) })
+    }
+
     @Test func aNumberBecomesTheGatewaysToken() throws {
         let blocks = try read("participant,accountNumber\n17,0012 3456-78\n")
         #expect(blocks.map(\.account) == [key.token(of: "0012345678", at: ParticipantID(17))])
@@ -33,6 +38,8 @@ struct BlockFileTests {
         ("participant,accountToken,accountNumber\n1,5,345678", "either accountToken or accountNumber"),
         ("participant,accountToken\n1,00345678", "line 2"), ("participant,accountToken\n1,0", "other than 0"),
         ("participant,accountNumber\n1,6.345678E+18", "spreadsheet"),
+        ("participant,accountNumber\n1,345678.0", "line 2"), ("participant,accountNumber\n1,#N/A", "missing value"),
+        ("participant,accountNumber\n#1,345678", "line 2"), ("participant,accountNumber,scope,Scope\n1,5,both,lifted", "twice"),
         ("participant,accountToken,scope\n1,5,all", "not one of"),
         ("participant,accountToken,scop\n1,5,lifted", "did you mean 'scope'"),
         ("participant,accountNumber,scope\n1,345678,both\n1,345-678,lifted", "already in line 2"),

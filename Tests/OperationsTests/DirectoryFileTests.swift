@@ -170,12 +170,14 @@ struct DirectoryFileTests {
         #expect(try DirectoryFile(text: text, file: "p.csv").changes == [.participant(participant)])
     }
 
-    @Test func whatIsNotText() throws {
-        let temporary = try TemporaryDirectory()
-        let file = temporary.write("p.xlsx", "PK\u{3}\u{4}\0\0")
-        let error = #expect(throws: DirectoryFile.ImportError.self) { try DirectoryFile(path: file, key: { .init() }) }
-        #expect(error?.errors.map { $0.reason.hasPrefix("the file is a workbook (.xlsx") } == [true])
-        withExtendedLifetime(temporary) {}
+    @Test(arguments: [
+        "id,kind,currency,netDebitCapDecimal\n1001,Bank,cny,1234.5", "id,kind,currency,netDebitCapDecimal,status\n1001,BANK,CNY,1234.50,Active",
+        "Participants 2027,,,\n,,,\nid,kind,currency,netDebitCapDecimal\n1001,bank,CNY,1234.5",
+        "名单\nid;kind;currency;netDebitCapDecimal\n# a remark;;;\n1001;bank;CNY;1234,5",
+    ])
+    func aResavedFileIsTheCleanOne(text: String) throws {
+        let participant = Participant(id: ParticipantID(1_001), kind: .bank, currency: 156, netDebitCap: 123_450)
+        #expect(try DirectoryFile(text: text, file: "p.csv").changes == [.participant(participant)])
     }
 
     private func topology(shards: Int = 2) throws -> ClusterTopology {

@@ -45,7 +45,7 @@ struct ProfileTests {
     @Test(arguments: [
         ("021000021", "21000021", "(memberId): '21000021' is not an ABA routing number of 9 digits"),
         ("021000021", "021000022", "(memberId): ABA routing number '021000022' has a wrong check digit"),
-        ("102100099996", "1.021E+11", "(memberId): '1.021E+11' is not a CNAPS code"),
+        ("102100099996", "1.021E+11", "(memberId): a spreadsheet may have lost digits"),
         ("ICBKCNBJ", "ICBKCNB", "(bic): a BIC has 8 or 11"), ("CNAPS", "", "(clearingSystem): a member id needs"),
         ("102100099996", "", "(memberId): a clearing system needs"), ("Smith", "Smith\u{7}", "(name): a name has"),
     ])

@@ -57,14 +57,11 @@ extension Statement {
 extension OwnPayments {
     /// The list of bank 104 for window 7. A text reference stands for 1,000 plus its length.
     init(_ text: String, in currency: CurrencyCode = yuan) throws {
-        self = try Array(text.utf8).withUnsafeBytes {
-            try OwnPayments(csv: $0, of: ParticipantID(104), currency: currency, window: WindowID(7)) { text in
-                let parts = text.split(separator: "-", maxSplits: 3)
-                guard parts.count == 4 else { return nil }
-                return TransactionID(parts.prefix(3).joined(separator: "-") + "-\(1_000 + parts[3].count)")
-            }
+        let bytes = try TextEncoding.utf8(Array(text.utf8))
+        try self.init(csv: bytes, of: ParticipantID(104), currency: currency, window: WindowID(7)) { text in
+            let parts = text.split(separator: "-", maxSplits: 3)
+            guard parts.count == 4 else { return nil }
+            return TransactionID(parts.prefix(3).joined(separator: "-") + "-\(1_000 + parts[3].count)")
         }
     }
 }
-
-let yuan = CurrencyCode(number: 156)!

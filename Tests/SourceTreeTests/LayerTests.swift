@@ -9,6 +9,8 @@ struct LayerTests {
         "Tests",
     ]
     private static let toolchain = [
+        // It comes with Yams, which has no product for it.
+        "CYaml",
         "Dispatch", "Foundation", "FoundationEssentials", "Glibc", "Synchronization", "Testing",
     ]
 

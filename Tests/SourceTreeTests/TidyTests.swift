@@ -12,8 +12,8 @@ struct TidyTests {
     /// files that use libraries for JSON, encodings, transliteration and SHA-256.
     private static let withIO: Set<String> = [
         "Audit/Decoder/DataFile.swift", "Audit/Decoder/JournalFile.swift", "Audit/Decoder/NodeReader.swift",
-        "Audit/Decoder/BackupFolder.swift", "Text/JSON.swift", "Text/CSVEncoding.swift", "Codes/Merchant+Fields.swift",
-        "Codes/BillName.swift",
+        "Audit/Decoder/BackupFolder.swift", "Text/JSON.swift", "Text/TextEncoding.swift", "Text/InputFile.swift",
+        "Codes/Merchant+Fields.swift", "Codes/BillName.swift",
         "Codes/PrintedCode.swift",
     ]
     /// What a sans-IO target may import besides the others.

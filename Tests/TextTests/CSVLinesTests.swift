@@ -5,7 +5,7 @@ import Testing
 struct CSVLinesTests {
     /// Each record as its line and its fields, or as its error.
     private func read(_ text: String, hasComments: Bool = false) -> [[String]] {
-        text.withCSVLines(hasComments: hasComments) { lines in
+        CSVLines.read(Array(text.utf8), comments: hasComments ? .unlessRow : .none) { lines in
             var records: [[String]] = []
             while lines.advance() { records.append(lines.error.map { ["\($0)"] } ?? ["\(lines.number)"] + lines.texts) }
             return records
@@ -23,7 +23,7 @@ struct CSVLinesTests {
     }
 
     @Test func whatSpreadsheetsWrite() {
-        #expect(read("\u{FEFF}a;b\n;\n\n 1,5 ; \" x \" \n") == [["1", "a", "b"], ["4", "1,5", " x "]])
+        #expect(read("a;b\n;\n\n 1,5 ; \" x \" \n") == [["1", "a", "b"], ["4", "1,5", " x "]])
         #expect(read("# a,\"b\na;b\n", hasComments: true) == [["2", "a", "b"]])
         #expect(read("#1,2") == [["1", "#1", "2"]])
     }

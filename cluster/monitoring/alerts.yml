@@ -457,5 +457,5 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The certificate of gateway {{ $labels.gateway }} expires in {{ $value | humanizeDuration }}."
-          remedy: "Rotate its CA, which expires too: suanpan admin certificates new-authority<%dir%>"
+          remedy: "Renew it: suanpan admin certificates renew gateway-server<%dir%>"
           runbook: "docs/operating/runbook.md#certificates"

@@ -15,6 +15,7 @@ import SuanpanSQL
 import SuanpanSettlement
 import SuanpanSupervisor
 import SuanpanTLS
+import SuanpanText
 import SuanpanWorkspace
 
 /// Reads the command line and runs the command. Every error becomes one message and one exit code.
@@ -112,7 +113,7 @@ package enum Program {
         case ClientError.outcomeUnknown(.expired): code = .expired
         case let error as ClientError: code = error.isTransient ? .unavailable : .refused
         case is SettlementError: code = .notSettled
-        case is DirectoryFile.ImportError, is Schemas.LoadError: code = .invalidFile
+        case is DirectoryFile.ImportError, is InputFile.Unreadable, is Schemas.LoadError: code = .invalidFile
         case is CodeError: code = .invalidQRCode
         case BackupError.otherVersion: code = .configuration
         case let problems as VerifiedBackup.Problems where problems.needsNewerProgram: code = .configuration

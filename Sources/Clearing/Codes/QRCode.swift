@@ -12,11 +12,17 @@ package struct QRCode: Hashable, Sendable {
 
     package subscript(row: Int, column: Int) -> Bool { modules[row * size + column] }
 
-    /// - Parameter text: 1 to 2,331 bytes in UTF-8. Otherwise the result is `nil`.
+    /// - Parameter text: 1 to 2,331 bytes of ASCII, or 2,330 of other UTF-8. Otherwise the result is `nil`.
     package init?(_ text: String) {
         let bytes = Array(text.utf8)
         // Version 0 is the smallest one that has room.
-        guard let code = QRcode_encodeData(Int32(clamping: bytes.count), bytes, 0, QR_ECLEVEL_M) else { return nil }
+        guard let input = QRinput_new2(0, QR_ECLEVEL_M) else { return nil }
+        defer { QRinput_free(input) }
+        // ECI 26 says UTF-8. Without it, the bytes are ISO 8859-1, and scanners guess.
+        guard bytes.allSatisfy({ $0 < 0x80 }) || QRinput_appendECIheader(input, 26) == 0,
+            QRinput_append(input, QR_MODE_8, Int32(clamping: bytes.count), bytes) == 0,
+            let code = QRcode_encodeInput(input)
+        else { return nil }
         defer { QRcode_free(code) }
         size = Int(code.pointee.width)
         modules = UnsafeBufferPointer(start: code.pointee.data, count: size * size).map { $0 & 1 == 1 }

@@ -21,7 +21,7 @@ package final class RateFile: Sendable {
         self.path = path
         self.copy = copy
         self.refused = refused
-        guard let copy, let table = try? RateTable(csv: Array(Data(contentsOf: URL(filePath: copy)))) else { return }
+        guard let copy, let table = try? RateTable(csv: InputFile(copy, limit: .table).bytes) else { return }
         last.withLock { $0.table = table }
     }
 
@@ -33,7 +33,7 @@ package final class RateFile: Sendable {
             let stamp = [Int(status.st_ino), status.st_size, status.st_ctim.tv_sec, status.st_ctim.tv_nsec]
             if exists, stamp != last.stamp {
                 do {
-                    let bytes = Array(try Data(contentsOf: URL(filePath: path)))
+                    let bytes = try InputFile(path, limit: .table).bytes
                     last.stamp = stamp
                     last.table.void(by: bytes)
                     let table = try RateTable(csv: bytes)

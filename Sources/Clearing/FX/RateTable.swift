@@ -33,14 +33,14 @@ package struct RateTable: Sendable {
     /// - Throws: the first error of the file.
     package init(csv bytes: [UInt8]) throws(FileError) {
         var errors: [FileError] = []
-        let table = CSVTable(bytes: bytes, known: Self.columns, hasComments: true, errors: &errors)
+        let table = CSVTable(utf8: try TextEncoding.utf8(bytes), known: Self.columns, comments: .all, errors: &errors)
         if let error = errors.first { throw error }
         guard table.columns.names == Self.columns else {
             throw FileError(line: 1, reason: "the header must be \(Self.columns.joined(separator: ","))")
         }
         if table.mayBeCut, let last = table.rows.last?.last { throw last.error("end this line: it may be cut") }
         for row in table.rows {
-            if ["confirm", "void"].contains(row[3].text) { try rule(row) } else { try add(row, table.columns) }
+            if ["confirm", "void"].contains(where: row[3].text.spells) { try rule(row) } else { try add(row, table.columns) }
         }
     }
 
@@ -66,10 +66,10 @@ package struct RateTable: Sendable {
         guard let time = WallTime(utc: row[0].text) else { throw row[0].error("give \(WallTime.form)") }
         let pair = row[1...2].map { CurrencyCode(text: $0.text)?.number ?? 0 }
         let named = WallTime(utc: row[4].text)
-        guard var history = histories[pair], let index = history.lastIndex(where: { $0.rate.validFrom == named }) else {
+        guard let named, var history = histories[pair], let index = history.lastIndex(where: { $0.rate.validFrom == named }) else {
             throw row[4].error("give the validFrom of an earlier rate of this pair")
         }
-        let isVoid = row[3].text == "void"
+        let isVoid = row[3].text.spells("void")
         if isVoid {
             history[index].voidFrom = min(history[index].voidFrom ?? time, time)
             if history[index].begins ?? .zero > time { history[index].begins = nil }
@@ -81,15 +81,17 @@ package struct RateTable: Sendable {
         }
         histories[pair] = history
         // Whoever voids a wrong rate is in a hurry. So that line is taken even if its time has passed.
-        lines.append((row[0].line, row.map(\.text), isVoid ? WallTime(.max) : time))
+        let rate = history[index].rate
+        let fields = [time.utc, rate.from.letters, rate.to.letters, isVoid ? "void" : "confirm", named.utc, "", "", ""]
+        lines.append((row[0].line, fields, isVoid ? WallTime(.max) : time))
     }
 
     /// Obeys the `void` lines of a file that is refused otherwise. No other mistake may keep a wrong rate in force.
     mutating func void(by bytes: [UInt8]) {
         var errors: [FileError] = []
         let taken = lines
-        for row in CSVTable(bytes: bytes, hasComments: true, errors: &errors).rows
-        where row.count > 4 && row[3].text == "void" {
+        for row in CSVTable(utf8: (try? TextEncoding.utf8(bytes)) ?? bytes, known: Self.columns, comments: .all, errors: &errors).rows
+        where row.count > 4 && row[3].text.spells("void") {
             try? rule(row)
         }
         lines = taken
@@ -218,13 +220,12 @@ extension WallTime {
     fileprivate static let form = "a time in UTC, as in 2026-11-23T09:00:00Z"
     fileprivate var utc: String { "\(date)T\(timeOfDay.prefix(8))Z" }
 
+    /// Also reads `2026-11-23 09:00:00+00:00`, as pandas and databases write it. A time without its zone is ambiguous.
     package init?(utc text: String) {
-        let numbers = text.split { !$0.isNumber }.compactMap { UInt16($0).map(Int.init) }
-        guard numbers.count == 6, let day = BusinessDay(year: numbers[0], month: numbers[1], day: numbers[2]) else {
-            return nil
-        }
-        let seconds = Int(day.rawValue) * 86_400 + numbers[3] * 3_600 + numbers[4] * 60 + numbers[5]
-        self.init(milliseconds: UInt64(seconds) * 1_000)
-        guard text == utc else { return nil }
+        guard let (_, date, hour, minute, second) = text.wholeMatch(of: #/(.+)[Tt ](\d\d?):(\d\d):(\d\d)(?:[Zz]|\+00(?::00)?)/#)?.output,
+            let day = BusinessDay(text: date), let hour = Int(hour), let minute = Int(minute), let second = Int(second),
+            hour < 24, minute < 60, second < 60
+        else { return nil }
+        self.init(milliseconds: UInt64(Int(day.rawValue) * 86_400 + hour * 3_600 + minute * 60 + second) * 1_000)
     }
 }

@@ -36,7 +36,9 @@ package struct InboundMessage: Sendable {
     }
 
     /// Finds the message and its header, in any envelope. Some networks leave out `Document`.
-    package init(_ bytes: [UInt8]) throws {
+    ///
+    /// - Parameter charset: the encoding that the transport states.
+    package init(_ bytes: [UInt8], charset: String? = nil) throws {
         var bodies = [XMLElement]()
         var headers = [XMLElement]()
         func search(_ element: XMLElement, in outer: String) {
@@ -56,7 +58,7 @@ package struct InboundMessage: Sendable {
                 for child in element.children { search(child, in: namespace) }
             }
         }
-        search(try XMLElement(reading: bytes), in: "")
+        search(try XMLElement(reading: bytes, charset: charset), in: "")
         guard let body = bodies.first, let namespace = body.namespace else {
             throw MessageError(.invalidFormat, "no message has a namespace such as \(MessageType.inbound[0].namespace)")
         }

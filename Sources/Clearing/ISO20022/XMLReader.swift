@@ -1,19 +1,19 @@
 import CSuanpanLibXML2
+import SuanpanText
 
 extension XMLElement {
     package static let maximumBytes = 4 << 20
 
-    /// Reads a document that a stranger has written. It must be in UTF-8, as ISO 20022 demands.
+    /// Reads a document that a stranger has written.
     ///
+    /// - Parameter charset: the encoding that the transport states.
     /// - Throws: `MessageError`.
-    package init(reading bytes: [UInt8]) throws {
+    package init(reading bytes: [UInt8], charset: String? = nil) throws {
         guard bytes.count <= Self.maximumBytes else {
             throw MessageError(.tooLarge, "a message has at most \(Self.maximumBytes >> 20) MiB")
         }
-        // libxml2 would guess UTF-16 or EBCDIC from the first bytes. Then the check below would miss characters.
-        guard !bytes.contains(0), String(validating: bytes, as: UTF8.self) != nil else {
-            throw MessageError(.invalidFormat, "the message is not in UTF-8")
-        }
+        // libxml2 gets only UTF-8. In another encoding, the check below would miss characters.
+        let bytes = try Self.utf8(bytes, charset: charset)
         // libxml2 compares each attribute of a tag with all others, before it reports any of them.
         var signs = 0
         for byte in bytes {
@@ -21,6 +21,26 @@ extension XMLElement {
             guard signs <= 256 else { throw MessageError(.invalidFormat, "an element has too many attributes") }
         }
         self = try XMLReader().read(bytes)
+    }
+
+    private static func utf8(_ bytes: [UInt8], charset: String?) throws -> [UInt8] {
+        let declared = declaredEncoding(in: bytes)
+        do throws(FileError) {
+            let text = try TextEncoding.utf8(bytes, stated: charset ?? declared, hint: #"<?xml … encoding="GB18030"?>"#)
+            guard let charset, let declared, !charset.spells(declared), try TextEncoding.utf8(bytes, stated: declared) != text
+            else { return text }
+            throw FileError(line: 1, reason: "the declaration and the charset state different encodings")
+        } catch {
+            throw MessageError(.invalidFormat, error.reason, at: "line \(error.line)")
+        }
+    }
+
+    /// .NET declares UTF-16 in a string, whatever is sent. A declaration that can be read as ASCII is not in UTF-16.
+    private static func declaredEncoding(in bytes: [UInt8]) -> String? {
+        guard bytes.starts(with: "<?xml".utf8) else { return nil }
+        let words = bytes.prefix(256).prefix { $0 != UInt8(ascii: ">") }.split { $0 <= 0x20 || "=\"'".utf8.contains($0) }
+        let name = words.drop { !$0.elementsEqual("encoding".utf8) }.dropFirst().first
+        return name.map { String(decoding: $0, as: UTF8.self) }.flatMap { $0.spells("UTF-16") ? nil : $0 }
     }
 }
 
@@ -69,7 +89,7 @@ private final class XMLReader {
         }
         handler.serror = { reader, error in
             guard let error = error?.pointee, error.level != XML_ERR_WARNING else { return }
-            XMLReader.of(reader).fail("the XML is not well-formed (error \(error.code) of libxml2)")
+            XMLReader.of(reader).fail("the XML is not well-formed: \(XMLReader.cause(of: error.code))")
         }
         handler.startElementNs = { reader, name, _, namespace, declared, _, count, _, attributes in
             XMLReader.of(reader).begin(
@@ -81,6 +101,22 @@ private final class XMLReader {
         handler.cdataBlock = handler.characters
         handler.ignorableWhitespace = handler.characters
         return handler
+    }
+
+    /// libxml2's own messages quote the document.
+    private static func cause(of code: Int32) -> String {
+        switch xmlParserErrors(UInt32(clamping: code)) {
+        case XML_ERR_NAME_REQUIRED, XML_ERR_ENTITYREF_SEMICOL_MISSING, XML_ERR_UNDECLARED_ENTITY, XML_ERR_LT_IN_ATTRIBUTE,
+            XML_ERR_GT_REQUIRED, XML_ERR_ATTRIBUTE_WITHOUT_VALUE:
+            "a text has a bare & or <, or a tag is broken. In a text, write &amp; and &lt;"
+        case XML_ERR_TAG_NAME_MISMATCH: "an end tag does not fit its start tag"
+        case XML_ERR_RESERVED_XML_NAME: "nothing may precede the XML declaration, not even an empty line"
+        case XML_ERR_INVALID_CHAR: "it has a control character"
+        case XML_ERR_DOCUMENT_EMPTY: "it does not begin with an element"
+        case XML_ERR_DOCUMENT_END, XML_ERR_TAG_NOT_FINISHED: "it is cut, or something follows its last end tag"
+        case XML_NS_ERR_UNDEFINED_NAMESPACE: "a prefix has no xmlns"
+        default: "error \(code) of libxml2"
+        }
     }
 
     private func fail(_ detail: String) {

@@ -54,7 +54,7 @@ package struct OwnPayments: Sendable {
     ///   - window: the statement's window.
     ///   - textID: the cluster's id for an id with a text reference, such as `104-104-20261123-order-1234`.
     package init(
-        csv bytes: UnsafeRawBufferPointer, of participant: ParticipantID, currency: CurrencyCode, window: WindowID,
+        csv bytes: [UInt8], of participant: ParticipantID, currency: CurrencyCode, window: WindowID,
         textID: @escaping (String) -> TransactionID?
     ) throws {
         do {
@@ -200,7 +200,7 @@ private struct OwnLineReader {
             return nil
         }
         do {
-            return try header.minorUnits(lines.text(amountColumn), in: currency, mayLackZeros: true)
+            return try header.minorUnits(lines.text(amountColumn), in: currency)
         } catch {
             report(lines, amountColumn, "cannot be read: \(error)")
             return nil
@@ -241,6 +241,6 @@ private struct OwnLineReader {
 
     private mutating func report(_ lines: CSVLines, _ column: Int, _ reason: String) {
         errors.add(
-            FileError(line: lines.number, field: header.names[column], reason: "'\(lines.text(column))' \(reason)"))
+            FileError(line: lines.number, field: header.names[column], reason: "'\(lines.text(column).excerpt)' \(reason)"))
     }
 }

@@ -61,7 +61,7 @@ package struct Agreement: Hashable, Sendable {
 
     /// Reads a line without its line feed. `nil` = it is no agreement.
     init?(line: String) {
-        let fields = line.withCSVLines { $0.advance() ? $0.texts : [] }
+        let fields = CSVLines.read(Array(line.utf8)) { $0.advance() ? $0.texts : [] }
         guard fields.count == 6, let number = UInt64(fields[0]), let signing = TransactionID(fields[1]),
             let account = UInt64(fields[2]), let maximumAmount = UInt64(fields[3]),
             let validUntil = fields[4].isEmpty ? BusinessDay.none : BusinessDay(compactText: fields[4]),

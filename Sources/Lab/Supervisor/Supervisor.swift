@@ -183,6 +183,10 @@ package actor Supervisor {
         guard !isDown, now.phase != .stopping else { throw Failure.notRunning(workspace: workspace.root) }
         now.phase = .running
         noteStartByUser()
+        // Nodes start without these files, and a gateway says what is wrong with its own.
+        do { try workspace.certificates.refreshGatewayFiles(hosts: workspace.gatewayFile().hosts) } catch {
+            progress(error.description)
+        }
         var children = state.hasBanks ? [Child.banks()] : []
         children += try workspace.supervisedGateways().map(Child.gateway)
         if try workspace.supervisedCards() != nil { children += [.issuer, .cardLink] }

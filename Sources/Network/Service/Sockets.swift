@@ -25,10 +25,11 @@ extension Channel {
 
 /// Accepts connections on one address. All of them use the same event loop.
 package final class Listener {
-    /// All addresses of this machine: IPv6 and IPv4, or only IPv4 if the machine has no IPv6.
-    package static var everywhere: String {
+    /// The address to bind. `0.0.0.0` stands for all addresses of this machine, also those of IPv6 if it has that.
+    package static func bound(_ address: String) -> String {
+        guard address == "0.0.0.0" else { return address }
         let probe = socket(AF_INET6, Int32(SOCK_STREAM.rawValue), 0)
-        guard probe >= 0 else { return "0.0.0.0" }
+        guard probe >= 0 else { return address }
         Glibc.close(probe)
         return "::"
     }
@@ -76,7 +77,7 @@ package final class Listener {
             .childChannelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture { try prepare.value(channel) }
             }
-            .bind(host: address, port: port)
+            .bind(host: bound(address), port: port)
             .assumeIsolated()
             .whenComplete { result in
                 done(

@@ -105,7 +105,9 @@ package struct GatewayProcess: Sendable {
         var requestLog = requests.map { sink in Logger(label: "suanpan") { _ in AsyncLogHandler(sink: sink) } }
         requestLog?[metadataKey: "gateway"] = "\(number)"
         // The commands of a local cluster call its gateways on loopback.
-        let hosts = try isSupervised && !GatewayHost(host).includesLoopback ? [host, "127.0.0.1"] : [host]
+        var hosts = try isSupervised && !GatewayHost(host).includesLoopback ? [host, "127.0.0.1"] : [host]
+        // The gateway's URL names localhost, and some clients try only its IPv6 address.
+        if hosts.contains("127.0.0.1"), !hosts.contains("::1"), PortProbe.blocker("::1", 0) == 0 { hosts.append("::1") }
         let revocations = try RevocationFollower(
             workspace, certificate: Certificates.gatewayServer, process: "gateway-\(number)", isLocal: isSupervised)
         let source = GatewayServer.CredentialSource(

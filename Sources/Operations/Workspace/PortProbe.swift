@@ -6,12 +6,17 @@ import Synchronization
 /// Tests ports.
 package enum PortProbe {
     /// Tests whether this process can listen on an IP address and port now. Returns 0, or the `errno` that says why
-    /// not. A name stands for all IPv4 addresses.
+    /// not. A name, like `0.0.0.0`, stands for all addresses of both families.
     package static func blocker(_ address: String, _ port: UInt16) -> Int32 {
+        guard address == "0.0.0.0" || !TopologyFile.isNumericAddress(address) else { return bindError(address, port) }
+        return bindError("::", port) == EADDRINUSE ? EADDRINUSE : bindError("0.0.0.0", port)
+    }
+
+    private static func bindError(_ address: String, _ port: UInt16) -> Int32 {
         var hints = addrinfo()
         hints.ai_flags = AI_NUMERICHOST
         var found: UnsafeMutablePointer<addrinfo>?
-        getaddrinfo(TopologyFile.isNumericAddress(address) ? address : "0.0.0.0", "\(port)", &hints, &found)
+        getaddrinfo(address, "\(port)", &hints, &found)
         guard let target = found?.pointee else { return EADDRNOTAVAIL }
         defer { freeaddrinfo(found) }
         let descriptor = socket(target.ai_family, Int32(SOCK_STREAM.rawValue) | Int32(SOCK_CLOEXEC.rawValue), 0)

@@ -80,12 +80,12 @@ struct Call: Sendable {
 
     /// Inlined into an async function, a typed `throws` crashes the optimiser of Swift 6.3.
     @inline(never)
-    func body<Body: RequestBody>(_: Body.Type) throws -> Body { try Body(json: Array(buffer: request.body)) }
+    func body<Body: RequestBody>(_: Body.Type) throws -> Body { try Body(json: json()) }
 
     /// The id in the path and the body, as a list of one item.
     @inline(never)
     func item<Body>(_: Body.Type) throws -> [BulkRequest.Item<Body>] {
-        [BulkRequest.Item(id: try id(), json: Array(buffer: request.body))]
+        [BulkRequest.Item(id: try id(), json: try json())]
     }
 
     /// Responds to a request with many items, which count for a quota meanwhile.
@@ -96,7 +96,7 @@ struct Call: Sendable {
     ) async throws -> HTTPResponse {
         guard !parties.isEmpty else { throw Problem(.forbidden, "this gateway serves no participant of yours") }
         let wait = try wait()
-        let bulk = try BulkRequest(Array(buffer: request.body), list: list ?? "")
+        let bulk = try BulkRequest(json(), list: list ?? "")
         let count = bulk.count
         try quota.take(count, for: holder)
         defer { quota.release(count, of: holder) }

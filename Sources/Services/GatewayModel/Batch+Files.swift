@@ -50,6 +50,7 @@ extension Batch {
     /// Whether a spreadsheet may take the text for a number or a date, as it does with `0042`, `1-2` and `DEC-26`.
     private static func isFragile(_ text: String) -> Bool {
         let bare = text.drop { "' .,($".contains($0) }
+        if String(text.drop { $0 == "'" }).spoilage != nil { return true }
         // A spreadsheet leaves a plain number of up to 11 digits unchanged, so it needs no protecting apostrophe.
         if text.count <= 11, let number = UInt64(text), String(number) == text { return false }
         guard bare.contains(where: \.isNumber) else { return false }

@@ -58,6 +58,8 @@ extension Batch {
                     ? "it was rejected on this date with other details: write \(row.attempt + 1) as 'attempt'"
                     : "this reference was paid on this date with other details: a new payment needs its own reference"
                 review.mistakes.append(row.referenceField.error(reason, name: "reference"))
+            } else if !row.spoilt.isEmpty {
+                review.mistakes += row.spoilt
             } else if !open.contains(row.id.day) {
                 let reason =
                     "the row has no known outcome, and its date is not open: use \(open.upperBound.compactText)"

@@ -14,6 +14,8 @@ package struct Batch: Sendable {
         let attempt: Int
         let dateField: CSVTable.Field
         let referenceField: CSVTable.Field
+        /// Identifiers that a spreadsheet has spoilt. They are mistakes unless the row has been sent already.
+        let spoilt: [FileError]
 
         package var id: TransactionID { submission.record.id }
         /// Whether a spreadsheet takes the reference for a number.
@@ -50,7 +52,7 @@ package struct Batch: Sendable {
         self.currency = currency
         self.key = key
         do {
-            try bytes.withUnsafeBytes { try CSVLines.read($0) { try read(&$0, creditor) } }
+            try CSVLines.read(bytes) { try read(&$0, creditor) }
         } catch let mistake as FileError {
             mistakes.append(mistake)
         }
@@ -117,8 +119,8 @@ package struct Batch: Sendable {
         _ findCreditor: (String) -> ParticipantID?
     ) throws -> Row? {
         for name in Self.required where cells.text(name) == nil { cells.refuse(name, "this field is required") }
-        for name in ["reference", "account", "debtorAccount"] { cells.refuseIfRounded(name) }
-        let day = cells.value("date", "a date that begins with the year, as in 20261123 or 2026-11-23", Self.day)
+        let spoilt = ["reference", "account", "debtorAccount"].compactMap { cells.spoilage(of: $0) }
+        let day = cells.value("date", BusinessDay.textForm) { BusinessDay(text: $0) }
         let attempt = cells.value("attempt", "a number from 1 to 9, or nothing with a new reference") {
             Int($0).flatMap { Self.attempts.contains($0) ? $0 : nil }
         }
@@ -145,14 +147,17 @@ package struct Batch: Sendable {
         var amount: UInt64?
         do {
             amount = try cells.text("amountDecimal").map { text throws(MoneyError) in
-                try header.minorUnits(text, in: currency, range: 1...Limits.maximumAmount, mayLackZeros: true)
+                try header.minorUnits(text, in: currency, range: 1...Limits.maximumAmount)
             }
         } catch {
             cells.refuse("amountDecimal", "\(error)")
         }
         guard cells.mistakes.isEmpty, let id, let reference, let amount, let dateField = cells.fields["date"],
             let referenceField = cells.fields["reference"]
-        else { return nil }
+        else {
+            cells.refuse(spoilt)
+            return nil
+        }
         guard cells.text("id") ?? id.description == id.description else {
             let advice =
                 "if a spreadsheet has changed its reference or date, restore them; for a new payment, empty the id"
@@ -162,7 +167,7 @@ package struct Batch: Sendable {
         let order = PaymentOrder(amount: amount, currency: currency, debtor: payer, creditor: creditor, text: text)
         return Row(
             submission: try order.submission(id, key: key), reference: reference, attempt: attempt ?? 1,
-            dateField: dateField, referenceField: referenceField)
+            dateField: dateField, referenceField: referenceField, spoilt: spoilt)
     }
 
     /// The second attempt of `INV42` is `INV42~2`. If the suffix does not fit, the sequence stands for the reference.
@@ -172,13 +177,6 @@ package struct Batch: Sendable {
         }
         let first = id(reference)!
         return attempt == 1 ? first : id("\(reference)~\(attempt)") ?? id("\(first.transaction.sequence)~\(attempt)")!
-    }
-
-    /// With the year last, day and month could be swapped.
-    private static func day(_ text: String) -> BusinessDay? {
-        let parts = text.split { "-/.".contains($0) }.map { Int($0) ?? 0 }
-        return parts.count == 3
-            ? BusinessDay(year: parts[0], month: parts[1], day: parts[2]) : BusinessDay(compactText: text)
     }
 }
 
@@ -213,11 +211,16 @@ private struct Cells {
         value(name, form.description) { form.allows($0) ? $0 : nil }
     }
 
-    /// A spreadsheet keeps 15 digits of a number, and may save it as `6.2E+18`.
-    mutating func refuseIfRounded(_ name: String) {
-        let text = (fields[name]?.text ?? "").utf8
-        let others = String(decoding: text.filter { !(0x30...0x39).contains($0) }, as: UTF8.self).uppercased()
-        guard ["E+", ".E+", ",E+"].contains(others) || (others.isEmpty && text.count > 15) else { return }
-        refuse(name, "a spreadsheet may have lost digits of this number: check it, and write it with spaces or after '")
+    /// Puts these mistakes in the place of others of their fields, because they name the cause.
+    mutating func refuse(_ causes: [FileError]) {
+        mistakes = causes + mistakes.filter { mistake in !causes.contains { $0.field == mistake.field } }
+    }
+
+    func spoilage(of name: String) -> FileError? {
+        guard let field = fields[name] else { return nil }
+        // A file of outcomes goes through a spreadsheet again, which would round such a number.
+        let isLong = field.text.isDigits && field.text.utf8.count > 15
+        let lost = "a spreadsheet may have lost digits of this number: check it, and write it with spaces or after '"
+        return (isLong ? lost : field.text.spoilage).map { field.error($0, name: name) }
     }
 }

@@ -77,7 +77,7 @@ final class NodePorts {
 
     func open() {
         Listener.bind(
-            on: loop, address: configuration.ownAddress ?? Listener.everywhere, port: Int(configuration.listen.port),
+            on: loop, address: configuration.ownAddress ?? "0.0.0.0", port: Int(configuration.listen.port),
             accept: { [unowned self] address in
                 guard let stage else { throw ChannelError.ioOnClosedChannel }
                 let connection = try SecureConnection(context: server, buffers: buffers, delegate: stage)

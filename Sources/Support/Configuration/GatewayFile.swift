@@ -42,7 +42,7 @@ package struct GatewayFile: Hashable, Sendable {
     package init() {}
 
     package init(path: String) throws(ConfigurationError) {
-        try self.init(text: TopologyFile.readText(path, what: "gateway file"), file: path)
+        try self.init(text: TopologyFile.readText(path), file: path)
     }
 
     package init(text: String, file: String) throws(ConfigurationError) {

@@ -29,7 +29,7 @@ package struct NodeFile: Hashable, Sendable {
 
     package init(path: String) throws(ConfigurationError) {
         let path = absolutePath(path)
-        let text = try TopologyFile.readText(path, what: "node file")
+        let text = try TopologyFile.readText(path)
         let block = try YAMLValue.top(
             text, file: path, "the node file",
             required: ["node", "listen", "adminPort", "data", "certificate", "key", "authority"],

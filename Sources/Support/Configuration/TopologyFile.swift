@@ -1,4 +1,3 @@
-import FoundationEssentials
 import Glibc
 import SuanpanClearingModel
 import SuanpanText
@@ -7,7 +6,7 @@ import SuanpanText
 package enum TopologyFile {
     /// Reads a topology file that may be incomplete.
     package static func plan(path: String) throws(ConfigurationError) -> TopologyPlan {
-        try plan(text: try readText(path, what: "topology file"), file: path)
+        try plan(text: try readText(path), file: path)
     }
 
     /// Reads the topology file that commands and clients use. This file must be complete.
@@ -105,8 +104,8 @@ package enum TopologyFile {
                 throw idValue.error("two nodes have id \(id)", "give each its own id")
             }
             var node = PlannedNode(
-                id: id, city: try block.required("city").text("city"),
-                dataCentre: try block.required("dataCentre").text("dataCentre"))
+                id: id, city: try block.required("city").name("city", among: nodes.map(\.city)),
+                dataCentre: try block.required("dataCentre").name("dataCentre", among: nodes.map(\.dataCentre)))
             if let value = block["machine"] { node.machine = try machine(value) }
             if let other = nodes.first(where: { $0.machineName == node.machineName && $0.site != node.site }) {
                 throw item.error(
@@ -150,8 +149,8 @@ package enum TopologyFile {
             guard ends.count == 2 else {
                 throw between.error("'between' does not name two cities", "write it as in [Beijing, Shanghai]")
             }
-            let from = try ends[0].text("city")
-            let to = try ends[1].text("city")
+            let from = try ends[0].name("city", among: cities)
+            let to = try ends[1].name("city", among: cities)
             for (end, city) in [(ends[0], from), (ends[1], to)] where !cities.contains(city) {
                 throw end.error(
                     "no node is in '\(city)'", "the nodes are in \(cities.joined(separator: ", "))")
@@ -177,22 +176,9 @@ package enum TopologyFile {
         return hour * 60 + minute
     }
 
-    package static func readBytes(_ path: String, what: String) throws(ConfigurationError) -> [UInt8] {
-        do {
-            return Array(try Data(contentsOf: URL(filePath: path)))
-        } catch {
-            let reason = access(path, R_OK) == 0 ? "it is no file" : String(cString: strerror(errno))
-            throw ConfigurationError(
-                file: path, problem: "the \(what) cannot be read: \(reason)", remedy: "check the path")
+    package static func readText(_ path: String) throws(ConfigurationError) -> String {
+        do { return try InputFile(path, limit: .settings).text() } catch {
+            throw ConfigurationError(file: path, problem: error.reason, remedy: "check the path and the file")
         }
-    }
-
-    package static func readText(_ path: String, what: String) throws(ConfigurationError) -> String {
-        let text = String(decoding: try readBytes(path, what: what), as: UTF8.self)
-        // U+FFFD stands for bytes that are not UTF-8.
-        if text.unicodeScalars.contains(where: { $0 == "\u{FFFD}" || $0 == "\0" }) {
-            throw ConfigurationError(file: path, problem: "the \(what) is not text", remedy: "save it as text in UTF-8")
-        }
-        return text
     }
 }

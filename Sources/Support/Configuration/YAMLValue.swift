@@ -35,6 +35,7 @@ package struct YAMLValue {
     /// Reads a text, and accepts any keys. Returns `nil` if the text is empty, or has only comments.
     package static func parse(_ text: String, file: String) throws(ConfigurationError) -> YAMLValue? {
         let remedy = "mend the YAML there"
+        try YAMLSize.check(text, file: file)
         do {
             return try Yams.compose(yaml: text).map { YAMLValue(file: file, node: $0) }
         } catch YamlError.scanner(_, let problem, let mark, _), YamlError.parser(_, let problem, let mark, _),
@@ -44,7 +45,7 @@ package struct YAMLValue {
         } catch YamlError.duplicatedKeysInMapping(let keys, let context) {
             throw ConfigurationError(
                 file: file, line: context.mark.line, column: context.mark.column,
-                problem: "key '\(keys.sorted()[0])' stands here and again below", remedy: "keep one of the two")
+                problem: "key '\(keys.sorted()[0].excerpt)' stands here and again below", remedy: "keep one of the two")
         } catch {
             throw ConfigurationError(file: file, problem: "not YAML: \(error)", remedy: remedy)
         }
@@ -65,9 +66,9 @@ package struct YAMLValue {
         for (key, value) in mapping {
             let name = key.scalar?.string ?? ""
             guard known.contains(name) else {
-                let near = Spelling(name.lowercased()).closest(of: known) { $0.lowercased() }
+                let near = Spelling(name.excerpt.lowercased()).closest(of: known) { $0.lowercased() }
                 throw YAMLValue(file: file, node: key).error(
-                    "unknown key '\(name)' in \(what)",
+                    "unknown key '\(name.excerpt)' in \(what)",
                     near.map { "did you mean '\($0)'?" } ?? "known keys: \(known.joined(separator: ", "))")
             }
             values[name] = YAMLValue(file: file, node: value)
@@ -93,10 +94,16 @@ package struct YAMLValue {
         return scalar.string
     }
 
+    /// A text in the spelling of a known name, if it differs from that only in letter case.
+    package func name(_ what: String, among known: [String]) throws(ConfigurationError) -> String {
+        let text = try text(what)
+        return known.first(where: text.spells) ?? text
+    }
+
     package func number<T: FixedWidthInteger>(_ what: String, in range: ClosedRange<T>) throws(ConfigurationError) -> T
     {
         guard case .scalar(let scalar) = node, let value = T(scalar.string), range.contains(value) else {
-            let found = node.scalar.map { "'\($0.string)'" } ?? "something else"
+            let found = node.scalar.map { "'\($0.string.excerpt)'" } ?? "something else"
             throw error("\(what) is \(found)", "give a whole number from \(range.lowerBound) to \(range.upperBound)")
         }
         return value

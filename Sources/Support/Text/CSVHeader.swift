@@ -25,12 +25,10 @@ package struct CSVHeader: Sendable {
     }
 
     /// Reads a decimal amount of this file like `Money.minorUnits`. It takes a decimal comma where that has only one
-    /// meaning, and never a separator of thousands.
-    ///
-    /// - Parameter mayLackZeros: takes `52` and `52.5` too, which spreadsheets make of `52.00` and `52.50`.
+    /// meaning, and never a separator of thousands. It takes `52` and `52.5` too, which spreadsheets make of `52.00` and
+    /// `52.50`.
     package func minorUnits(
-        _ text: String, in currency: CurrencyCode, range: ClosedRange<UInt64> = 0...UInt64.max,
-        mayLackZeros: Bool = false
+        _ text: String, in currency: CurrencyCode, range: ClosedRange<UInt64> = 0...UInt64.max
     ) throws(MoneyError) -> UInt64 {
         var text = text
         if mayHaveDecimalCommas {
@@ -40,7 +38,7 @@ package struct CSVHeader: Sendable {
             }
             if parts.count == 2 { text = String(text.map { $0 == "," ? "." : $0 }) }
         }
-        if mayLackZeros, let units = DecimalAmount.units(text, places: currency.places) {
+        if let units = DecimalAmount.units(text, places: currency.places) {
             text = Money(units, currency: currency.number).decimal
         }
         return try Money.minorUnits(text, in: currency, range: range)
@@ -51,12 +49,5 @@ package struct CSVHeader: Sendable {
 
     private static func key(_ name: String) -> String {
         name.lowercased().filter { !$0.isWhitespace && !"_-.".contains($0) }
-    }
-}
-
-extension CurrencyCode {
-    /// Reads the letters in any case, or the number: `CNY`, `cny` or `156`.
-    package init?(text: String) {
-        if let number = UInt16(text) { self.init(number: number) } else { self.init(letters: text.uppercased()) }
     }
 }

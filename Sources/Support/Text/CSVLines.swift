@@ -2,8 +2,16 @@
 /// a second. A field in quotes may have separators, line breaks and doubled quotes.
 ///
 /// It also reads what other programs write: a byte order mark, any line ends, `sep=;`, semicolons or tabs instead of
-/// commas, spaces around fields, and index columns. Records whose fields are all empty are left out.
+/// commas, spaces around fields, a title above the header, and index columns. Records whose fields are all empty are left out.
 package struct CSVLines {
+    /// Which of the lines that begin with `#` are left out.
+    package enum Comments {
+        case none
+        /// All but those that could be a row: `#114` may be an order, and `#1 Noodle House` a name.
+        case unlessRow
+        case all
+    }
+
     private struct Field {
         /// Where the field begins, with its spaces and its quote.
         let start: Int
@@ -21,7 +29,11 @@ package struct CSVLines {
         var mayHaveRowNames: Bool
     }
 
+    private static let mostFields = 1_000
+    private static let mostRecordBytes = 64 << 10
     private static var quote: UInt8 { UInt8(ascii: "\"") }
+    /// By their first byte. Only for messages.
+    private static let otherFormats: [UInt8: String] = [0x3C: "XML or HTML", 0x5B: "JSON", 0x7B: "JSON"]
     private static let separators = Array(",;\t|".utf8)
 
     /// The line in which the current row begins, from 1.
@@ -34,33 +46,28 @@ package struct CSVLines {
     package var mayBeCut: Bool { bytes.last.map { !"\r\n".utf8.contains($0) } ?? false }
 
     private let bytes: UnsafeRawBufferPointer
-    private let hasComments: Bool
+    private let comments: Comments
     private var fields: [Field] = []
     /// The field separator, which a `sep=` line or the first row determines.
     private var separator: UInt8?
     private var shape: Shape?
     private var recordStart = 0
-    private var next: Int
+    private var next = 0
     private var nextNumber = 1
 
-    /// Reads a file in UTF-8, UTF-16, UTF-32 or GB18030. Only UTF-8 is read in place. Throws a `FileError` for
-    /// anything else.
-    ///
-    /// - Parameter hasComments: leaves out the lines that begin with `#`.
+    /// Reads a text that `TextEncoding` has decoded.
     package static func read<Result>(
-        _ bytes: UnsafeRawBufferPointer, hasComments: Bool = false, _ body: (inout CSVLines) throws -> Result
-    ) throws -> Result {
-        func read(_ utf8: UnsafeRawBufferPointer) throws -> Result {
-            var lines = CSVLines(utf8: utf8, hasComments: hasComments)
+        _ utf8: [UInt8], comments: Comments = .none, _ body: (inout CSVLines) throws -> Result
+    ) rethrows -> Result {
+        try utf8.withUnsafeBytes {
+            var lines = CSVLines(utf8: $0, comments: comments)
             return try body(&lines)
         }
-        return try CSVEncoding.converted(bytes)?.withUnsafeBytes(read) ?? read(bytes)
     }
 
-    fileprivate init(utf8 bytes: UnsafeRawBufferPointer, hasComments: Bool) {
+    private init(utf8 bytes: UnsafeRawBufferPointer, comments: Comments) {
         self.bytes = bytes
-        self.hasComments = hasComments
-        next = bytes.starts(with: CSVEncoding.utf8Mark) ? 3 : 0
+        self.comments = comments
         let line = bytes[next..<endOfLine].prefix(16).filter { $0 != Self.quote }
         if line.count > 4, line.prefix(4).map({ $0 | 32 }).elementsEqual("sep=".utf8), Self.separators.contains(line[4])
         {
@@ -74,6 +81,10 @@ package struct CSVLines {
     ///
     /// - Parameter known: the names of the columns, as the caller spells them.
     package mutating func readHeader(known: [String]) throws(FileError) -> CSVHeader {
+        try skipTitle(aboveHeaderWith: known)
+        if let first = bytes.dropFirst(next).first, let format = Self.otherFormats[first] {
+            throw FileError(line: nextNumber, reason: "the file is \(format), not CSV")
+        }
         guard advance(), let separator else { return CSVHeader() }
         if let error { throw error }
         let names = texts
@@ -84,6 +95,24 @@ package struct CSVLines {
         return CSVHeader(texts, known: known, separator: separator)
     }
 
+    /// Goes to the first line that names two known columns. Only lines of one field may be above it: no row is so short.
+    private mutating func skipTitle(aboveHeaderWith known: [String]) throws(FileError) {
+        var probe = self
+        var firstRow: Int?
+        for _ in 0..<20 where !known.isEmpty {
+            let start = probe
+            guard probe.advance() else { return }
+            if probe.error == nil, CSVHeader(probe.texts, known: known, separator: 0).names.count(where: known.contains) > 1 {
+                guard let firstRow else { return self = start }
+                throw FileError(line: firstRow, reason: "this line is above the header in line \(probe.number): remove it")
+            }
+            if probe.error != nil || probe.filledFields > 1 { firstRow = firstRow ?? probe.number }
+            probe.separator = separator
+        }
+    }
+
+    private var filledFields: Int { fields.count { !$0.content.isEmpty } }
+
     /// Goes to the next row. Returns `false` at the end of the file.
     package mutating func advance() -> Bool {
         while next < bytes.count {
@@ -92,8 +121,15 @@ package struct CSVLines {
             error = nil
             fields.removeAll(keepingCapacity: true)
             let separator = separator ?? likelySeparator
-            if !hasComments || bytes[next] != UInt8(ascii: "#") {
-                while readField(until: separator) { next += 1 }
+            while readField(until: separator) {
+                next += 1
+                if count == Self.mostFields, !fail(at: next, "a line has at most \(Self.mostFields) fields") { break }
+            }
+            if bytes[recordStart] == UInt8(ascii: "#"), isComment {
+                (next, nextNumber, error) = (recordStart, number, nil)
+                fields.removeAll(keepingCapacity: true)
+            } else if next - recordStart > Self.mostRecordBytes {
+                fail(at: recordStart, "a line has at most \(Self.mostRecordBytes >> 10) KiB")
             }
             skipLine()
             guard error != nil || fields.contains(where: { !$0.content.isEmpty }) else { continue }
@@ -103,6 +139,11 @@ package struct CSVLines {
             if error != nil || fields.contains(where: { !$0.content.isEmpty }) { return true }
         }
         return false
+    }
+
+    /// Whether the current record, which begins with `#`, is a comment. A spreadsheet gives a comment empty fields.
+    private var isComment: Bool {
+        comments == .all || comments == .unlessRow && (error != nil || count != shape?.count || filledFields == 1)
     }
 
     /// The bytes of a field, without the spaces and quotes around them. Quotes inside it are still doubled.
@@ -234,15 +275,5 @@ package struct CSVLines {
         let (line, column) = positions(ofBytes: [offset])[0]
         error = FileError(line: line, column: column, reason: reason)
         return false
-    }
-}
-
-extension String {
-    /// Reads this text as CSV.
-    package func withCSVLines<Result>(hasComments: Bool = false, _ body: (inout CSVLines) -> Result) -> Result {
-        Array(utf8).withUnsafeBytes {
-            var lines = CSVLines(utf8: $0, hasComments: hasComments)
-            return body(&lines)
-        }
     }
 }

@@ -18,37 +18,32 @@ package struct CSVTable: Sendable {
     /// See `CSVLines.mayBeCut`.
     package private(set) var mayBeCut = false
 
-    /// Reads a file in any encoding that `CSVLines.read` knows.
+    package static let maximumLines = 1_000_000
+    /// A file with so many errors is not read further.
+    package static let mostErrors = 1_000
+
+    /// Reads a text that `TextEncoding` has decoded.
     ///
     /// - Parameters:
     ///   - known: the names of the columns, as the caller spells them.
-    ///   - hasComments: leaves out the lines that begin with `#`.
-    ///   - errors: gets every line that has an error, for example too few fields. No error quotes a field.
-    package init(bytes: [UInt8], known: [String] = [], hasComments: Bool = false, errors: inout [FileError]) {
-        do {
-            try bytes.withUnsafeBytes { bytes in
-                try CSVLines.read(bytes, hasComments: hasComments) { lines in
-                    columns = try lines.readHeader(known: known)
-                    mayBeCut = lines.mayBeCut
-                    header = zip(columns.names, lines.positions).map {
-                        Field(text: $0, line: $1.line, column: $1.column)
-                    }
-                    while lines.advance() {
-                        if let error = lines.error {
-                            errors.append(error)
-                        } else {
-                            rows.append(lines.tableFields)
-                        }
-                    }
-                }
+    ///   - errors: gets the lines that have an error, for example too few fields. No error quotes a field.
+    package init(utf8: [UInt8], known: [String] = [], comments: CSVLines.Comments = .none, errors: inout [FileError]) {
+        guard CSVLines.lineEnds(in: utf8) <= Self.maximumLines else {
+            errors.append(FileError(line: 1, reason: "such a file has at most \(Self.maximumLines.grouped) lines"))
+            return
+        }
+        CSVLines.read(utf8, comments: comments) { lines in
+            do throws(FileError) { columns = try lines.readHeader(known: known) } catch { return errors.append(error) }
+            mayBeCut = lines.mayBeCut
+            header = zip(columns.names, lines.positions).map { Field(text: $0, line: $1.line, column: $1.column) }
+            while errors.count < Self.mostErrors, lines.advance() {
+                if let error = lines.error { errors.append(error) } else { rows.append(lines.tableFields) }
             }
-        } catch {
-            errors.append(error as? FileError ?? FileError(line: 1, reason: "\(error)"))
         }
     }
 
     /// Reads what `CSVWriter` has written.
-    package init(_ text: String, errors: inout [FileError]) { self.init(bytes: Array(text.utf8), errors: &errors) }
+    package init(_ text: String, errors: inout [FileError]) { self.init(utf8: Array(text.utf8), errors: &errors) }
 }
 
 extension CSVLines {

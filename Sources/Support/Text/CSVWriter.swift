@@ -5,7 +5,7 @@ package struct CSVWriter: Sendable {
 
     /// - Parameter forSpreadsheet: begins with a byte order mark. Without one, Excel does not expect UTF-8.
     package init(_ header: [String], forSpreadsheet: Bool = false) {
-        bytes = forSpreadsheet ? CSVEncoding.utf8Mark : []
+        bytes = forSpreadsheet ? TextEncoding.utf8Mark : []
         append(header)
     }
 
@@ -38,7 +38,35 @@ package struct CSVWriter: Sendable {
     static func isFormula(_ field: some Collection<UInt8>) -> Bool {
         let text = field.drop { $0 == UInt8(ascii: "'") || $0 == UInt8(ascii: " ") }
         guard let first = text.first, "=+-@\t\r".utf8.contains(first) else { return false }
-        let number = text.dropFirst()
-        return first != UInt8(ascii: "-") || number.isEmpty || !number.allSatisfy("0123456789.".utf8.contains)
+        guard first == UInt8(ascii: "-"), text.count > 1 else { return true }
+        return !text.dropFirst().allSatisfy("0123456789.".utf8.contains)
+            && !(text.allSatisfy("0123456789.e+-".utf8.contains) && Double(String(decoding: text, as: UTF8.self)) != nil)
+    }
+}
+
+/// Gives the formulas in another program's CSV the apostrophe of `CSVWriter`, as the bytes come. Nothing else changes.
+package struct CSVFormulaFilter {
+    private var field: [UInt8] = []
+    private var isQuoted = false
+
+    package init() {}
+
+    /// Returns the fields that are complete. The text must end with a line end.
+    package mutating func filtered(_ bytes: [UInt8]) -> [UInt8] {
+        let quote = UInt8(ascii: "\"")
+        var output: [UInt8] = []
+        for byte in bytes {
+            if byte == quote { isQuoted.toggle() }
+            guard !isQuoted, ",\r\n".utf8.contains(byte) else {
+                field.append(byte)
+                continue
+            }
+            let start = field.first == quote ? 1 : 0
+            if CSVWriter.isFormula(field.dropFirst(start).dropLast(start)) { field.insert(UInt8(ascii: "'"), at: start) }
+            output += field
+            output.append(byte)
+            field.removeAll(keepingCapacity: true)
+        }
+        return output
     }
 }

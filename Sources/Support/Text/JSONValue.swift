@@ -36,7 +36,9 @@ package enum JSONValue: Sendable {
         // Jansson skips a zero byte after a number.
         guard !bytes.contains(0) else { throw JSONError(reason: "the text has a zero byte, or is not UTF-8") }
         var error = json_error_t()
-        if let tree = json_loadb(bytes, bytes.count, Int(flags), &error) { return tree }
+        // RFC 8259 lets a parser skip a byte order mark, which Windows programs write.
+        let text = bytes.starts(with: TextEncoding.utf8Mark) ? Array(bytes.dropFirst(3)) : bytes
+        if let tree = json_loadb(text, text.count, Int(flags), &error) { return tree }
         let reason =
             switch json_error_code(&error) as json_error_code {
             case json_error_duplicate_key: "an object has this key twice"

@@ -4,6 +4,7 @@ import ServiceLifecycle
 import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanCommandSupport
+import SuanpanConfiguration
 import SuanpanExperiments
 import SuanpanFaults
 import SuanpanFiles
@@ -136,8 +137,8 @@ struct BenchCommand: AsyncParsableCommand {
 
     private func scenario(_ name: String) throws -> Scenario {
         let builtIn = Benchmark.cases.first { $0.name == name }
-        let read = { try ScenarioFile.read($0, file: name, defaults: Scenario(name: "")) }
-        guard var scenario = try builtIn ?? FileStore.read(name).map(read) else {
+        let read = { try ScenarioFile.read(TopologyFile.readText(name), file: name, defaults: Scenario(name: "")) }
+        guard var scenario = try builtIn ?? (FileStore.exists(name) ? read() : nil) else {
             let names = Self.names.joined(separator: ", ")
             throw Failure.usage("--case '\(name)': choose one of \(names), or name a scenario file")
         }

@@ -1,6 +1,7 @@
 import ArgumentParser
 import ServiceLifecycle
 import SuanpanCommandSupport
+import SuanpanConfiguration
 import SuanpanExperiments
 import SuanpanFaults
 import SuanpanFiles
@@ -177,8 +178,8 @@ struct ChaosRunCommand: AsyncParsableCommand {
                 scenario.subscribers = nil
                 scenario.windows = nil
             }
-        } else if let text = FileStore.read(file) {
-            scenario = try ScenarioFile.read(text, file: file)
+        } else if FileStore.exists(file) {
+            scenario = try ScenarioFile.read(TopologyFile.readText(file), file: file)
         } else {
             throw Failure.usage(
                 "\(file) is no built-in scenario, and cannot be read as a file: see 'suanpan chaos list --all'")

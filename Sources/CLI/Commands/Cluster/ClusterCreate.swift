@@ -95,7 +95,7 @@ struct NewClusterOptions: ParsableArguments {
             "--nodes": nodes, "--shards": shards, "--replicas": replicas,
             "--cities": cities.flatMap { SiteGrid($0) }?.description ?? cities,
             "--participants": participants, "--gateways": gateways, "--retained-days": retainedDays,
-            "--topology": topology.map { FileStore.read($0) ?? "" }, "--log-level": logLevel?.rawValue,
+            "--topology": topology.map { (try? TopologyOption.text($0)) ?? "" }, "--log-level": logLevel?.rawValue,
             "--log-format": logFormat?.rawValue, "--no-authorisation": noAuthorisation ? true : nil,
             "--nodes-per-machine": nodesPerMachine,
         ]
@@ -132,7 +132,7 @@ struct NewClusterOptions: ParsableArguments {
                 throw Failure.usage(
                     "--topology says nodes, shards, replicas, cities and retained days itself: leave those flags out")
             }
-            plan = try TopologyFile.plan(path: topology)
+            plan = try TopologyFile.plan(text: TopologyOption.text(topology), file: topology)
         } else {
             let perMachine = nodesPerMachine ?? 1
             let nodes = nodes ?? 3 * perMachine

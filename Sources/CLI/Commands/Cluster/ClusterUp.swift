@@ -68,7 +68,10 @@ struct ClusterUp: AsyncParsableCommand {
             return try workspace.topology().preview(to: output)
         }
         try await interruptible {
-            if detach, !Daemon.isThisProcess { try await Daemon.start() }
+            if detach, !Daemon.isThisProcess {
+                try cluster.topology.map(TopologyOption.handOver)
+                try await Daemon.start()
+            }
             if detach { Daemon.followCommand() }
             try await cancelWhenGracefulShutdown { try await supervise() }
         }

@@ -153,11 +153,12 @@ struct BlockImport: AsyncParsableCommand {
             """)
     @OptionGroup var location: WorkspaceOptions
     @Argument(help: "The CSV file.", completion: .file(extensions: ["csv"])) var file: String
+    @OptionGroup var input: EncodingOption
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
         let workspace = location.workspace
-        let orders = try BlockFile.read(path: file) { try workspace.accountKey() }
+        let orders = try BlockFile.read(input.read(file), file: file) { try workspace.accountKey() }
         let blocks = orders.map(\.block)
         let client = try workspace.admin.asOperator()
         defer { client.close() }

@@ -1,5 +1,4 @@
 import ArgumentParser
-import FoundationEssentials
 import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClient
@@ -11,12 +10,9 @@ import SuanpanText
 import SuanpanWorkload
 
 /// Reads a file, and names it in every error.
-private func readFile<Value>(_ path: String, _ read: ([UInt8]) throws -> Value) throws -> Value {
-    guard let data = FileManager.default.contents(atPath: path) else {
-        throw Failure(.invalidFile, "cannot read \(path): give the path of a CSV file")
-    }
+private func readFile<Value>(_ path: String, _ utf8: [UInt8], _ read: ([UInt8]) throws -> Value) throws -> Value {
     do {
-        return try read(Array(data))
+        return try read(utf8)
     } catch let error as FileError {
         throw Failure(.invalidFile, "\(path), \(error)")
     }
@@ -38,6 +34,7 @@ struct OversightReplay: AsyncParsableCommand {
         shouldDisplay: false)
     @OptionGroup var location: WorkspaceOptions
     @Argument(help: "The data set.", completion: .file(extensions: ["csv"])) var file: String
+    @OptionGroup var input: EncodingOption
     @Option(help: "Write the labelled accounts to this file, for 'oversight score'.", completion: .file()) var key:
         String
     @OptionGroup var output: OutputOptions
@@ -54,7 +51,7 @@ struct OversightReplay: AsyncParsableCommand {
         guard let currency = CurrencyCode(number: number) else {
             throw Failure(.notAllowed, "participant \(sender) has no currency of ISO 4217: use a generated cluster")
         }
-        let replay = try readFile(file) { try Replay($0, banks: banks, currency: currency, first: first) }
+        let replay = try readFile(file, input.read(file, limit: .payments)) { try Replay($0, banks: banks, currency: currency, first: first) }
         try OutputFile.write(replay.key.text, to: key)
         let counts = try await replay.send(with: client)
         let rows = counts.sorted { ($1.value, $0.key) < ($0.value, $1.key) }.map { [$0.key, $0.value.grouped] }
@@ -78,6 +75,7 @@ struct OversightScore: AsyncParsableCommand {
             """)
     @OptionGroup var source: ArchiveOptions
     @Option(help: "The key file.", completion: .file(extensions: ["csv"])) var key: String
+    @OptionGroup var input: EncodingOption
     @Flag(help: .advanced("The payments come from 'oversight replay': use the times of their data set.")) var replayed =
         false
     @OptionGroup var chosen: RuleOptions
@@ -89,7 +87,7 @@ struct OversightScore: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let labels = try readFile(key, Label.read)
+        let labels = try readFile(key, input.read(key), Label.read)
         let archive = try source.open()
         let rules = try chosen.rules(of: archive)
         let results = try await untilInterrupted { [replayed] in try await archive.run(rules, replayed: replayed) }

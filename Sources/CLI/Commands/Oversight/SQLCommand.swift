@@ -2,6 +2,7 @@ import ArgumentParser
 import Glibc
 import SuanpanCommandSupport
 import SuanpanOversight
+import SuanpanText
 
 struct SQLCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -32,7 +33,10 @@ struct SQLCommand: AsyncParsableCommand {
         let format = csv ? ["-csv", "-nullvalue", ""] : output.json ? ["-json"] : []
         guard let query else { try openShell(on: archive, format) }
         let sql = Archive.readOnly(query)
-        try await archive.run(sql, arguments: format.isEmpty ? ["-box"] : format) { Terminal.out(lines: $0) }
+        var formulas = CSVFormulaFilter()
+        try await archive.run(sql, arguments: format.isEmpty ? ["-box"] : format) {
+            Terminal.out(lines: csv ? formulas.filtered($0) : $0)
+        }
     }
 
     /// DuckDB replaces this process, so that it has the terminal and Ctrl-C for itself.

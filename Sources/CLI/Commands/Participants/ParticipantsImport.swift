@@ -44,6 +44,7 @@ struct ParticipantsImport: AsyncParsableCommand {
             """)
     @OptionGroup var location: WorkspaceOptions
     @Argument(help: "The CSV file.", completion: .file(extensions: ["csv"])) var file: String
+    @OptionGroup var input: EncodingOption
     @Flag(help: "Only show what would change.") var dryRun = false
     @Option(
         name: .customLong("as"), help: "Import merchants with their acquirer's certificate (default: the operator's).")
@@ -52,7 +53,7 @@ struct ParticipantsImport: AsyncParsableCommand {
 
     func run() async throws {
         let workspace = location.workspace
-        let contents = try DirectoryFile(path: file) { try workspace.accountKey() }
+        let contents = try DirectoryFile(utf8: input.read(file), file: file) { try workspace.accountKey() }
         let acquirer = try await acquirer?.id(in: workspace, flag: "--as")
         if let acquirer { try requireMerchants(of: acquirer, in: contents) }
         let client = try acquirer.map { try workspace.admin.asParticipant($0) } ?? workspace.admin.asEditor()

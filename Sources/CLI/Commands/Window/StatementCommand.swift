@@ -140,6 +140,7 @@ struct ReconcileCommand: AsyncParsableCommand {
     private static let shown = 50
 
     @Argument(help: "The participant's list.", completion: .file(extensions: ["csv"])) var file: String
+    @OptionGroup var input: EncodingOption
     @Option(help: "The participant: an id, name, BIC or member id.") var participant: ParticipantOption
     @OptionGroup var options: StatementOptions
     @Flag(help: "FILE has only some payments, such as those of a batch. No payment is missing.") var partial = false
@@ -152,10 +153,8 @@ struct ReconcileCommand: AsyncParsableCommand {
         }
         let currency = try await fromCluster { try await self.currency(of: participant) }
         let own = try fromFile {
-            try data.withUnsafeBytes {
-                try OwnPayments(csv: $0, of: participant, currency: currency, window: options.window) {
-                    PaymentID($0)?.transaction
-                }
+            try OwnPayments(csv: data, of: participant, currency: currency, window: options.window) {
+                PaymentID($0)?.transaction
             }
         }
         let statement = try await fromCluster { try await options.statement(of: participant) }
@@ -227,13 +226,8 @@ struct ReconcileCommand: AsyncParsableCommand {
         return error is ClientError || error is SettlementError
     }
 
-    private func contents() throws -> Data {
-        guard access("\(file)/", F_OK) != 0 else { throw Failure.usage("\(file) cannot be read: it is a directory") }
-        do {
-            return try Data(contentsOf: URL(fileURLWithPath: file), options: .alwaysMapped)
-        } catch {
-            throw Failure.usage("\(file) cannot be read: \(error.localizedDescription)")
-        }
+    private func contents() throws -> [UInt8] {
+        do { return try input.read(file, limit: .payments) } catch { throw Failure.usage("\(error)") }
     }
 
     private func fromFile<Value>(_ read: () throws -> Value) throws -> Value {

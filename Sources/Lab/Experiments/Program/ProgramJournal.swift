@@ -50,7 +50,7 @@ struct ProgramJournal {
 
     /// - Parameter senders: the participants for which the program acts.
     init(_ lines: [String], senders: [ParticipantID]) {
-        for (number, line) in zip(1..., lines) where !line.allSatisfy(\.isWhitespace) {
+        for (number, line) in zip(1..., lines) where !line.allSatisfy({ $0.isWhitespace || $0 == "\u{FEFF}" }) {
             do {
                 try add(Self.fields(of: line), line: number, senders: senders)
             } catch {

@@ -9,6 +9,7 @@ import SuanpanFaults
 import SuanpanFiles
 import SuanpanGatewayStore
 import SuanpanSupervisor
+import SuanpanText
 import SuanpanWire
 import SuanpanWorkspace
 
@@ -171,7 +172,7 @@ actor ProgramRun {
         }
     }
 
-    var hasBooked: Bool { FileStore.read(settings.journal)?.contains("\"booking\"") == true }
+    var hasBooked: Bool { journalLines.contains { $0.contains("\"booking\"") } }
 
     var state: State {
         if !hasBegun, ledger?.hasActivity == true || hasBooked {
@@ -204,13 +205,23 @@ actor ProgramRun {
         for id in record.participants { try? workspace.gatewayFaults.traps(of: id).remove() }
     }
 
+    /// The program may be writing a line. If the journal cannot be read, its one line says why.
+    private var journalLines: [String] {
+        guard FileStore.exists(settings.journal) else { return [] }
+        do {
+            return try InputFile(settings.journal, limit: .table).bytes
+                .split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
+                .map { String(validating: $0, as: UTF8.self) ?? "(the text is not UTF-8)" }
+        } catch {
+            return ["(\(error.reason))"]
+        }
+    }
+
     private var snapshot: ProgramRecord {
         var now = record
         now.traps = traps
         now.payments = ledger?.payments ?? []
-        now.journal = ((try? FileStore.bytes(settings.journal)) ?? [])
-            .split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
-            .map { String(decoding: $0, as: UTF8.self) }
+        now.journal = journalLines
         return now
     }
 

@@ -36,6 +36,12 @@ extension ClusterStatus {
             let running = gateway.isPaused == true ? "paused" : gateway.address ?? "starting"
             states.append(["gateway \(gateway.number)", gateway.pid == nil ? stopped : running])
         }
+        if let days = workspace.certificates.gatewayServerDaysLeft, days < 30 {
+            let end = days < 0 ? "has expired" : "expires in \(days.counted("day"))"
+            states += [
+                ["certificate", "that of the gateways \(end):"], ["", "suanpan admin certificates renew gateway-server"],
+            ]
+        }
         if let cpuLimit {
             let seconds = Fixed(cpuLimit.throttledSeconds, 1)
             states.append(["CPU limit", "\(cpuLimit.cpus) cores per node, throttled for \(seconds) s"])

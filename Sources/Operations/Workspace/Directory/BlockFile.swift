@@ -1,5 +1,4 @@
 import SuanpanClearingModel
-import SuanpanConfiguration
 import SuanpanDigests
 import SuanpanText
 
@@ -7,21 +6,20 @@ import SuanpanText
 /// ignored, so that a file may have a reason, or the figures of a trace.
 package enum BlockFile {
     /// - Parameter key: is called only if the file has account numbers.
-    package static func read(path: String, key: () throws -> AccountKey) throws -> [BlockOrder] {
-        try read(try TopologyFile.readBytes(path, what: "file of blocks"), file: path, key: key)
-    }
-
-    package static func read(_ bytes: [UInt8], file: String, key: () throws -> AccountKey) throws -> [BlockOrder] {
+    package static func read(_ utf8: [UInt8], file: String, key: () throws -> AccountKey) throws -> [BlockOrder] {
         var errors: [FileError] = []
         let table = CSVTable(
-            bytes: bytes, known: ["participant", "accountToken", "accountNumber", "scope"], hasComments: true,
+            utf8: utf8, known: ["participant", "accountToken", "accountNumber", "scope"], comments: .unlessRow,
             errors: &errors)
+        guard errors.isEmpty || !table.header.isEmpty else { throw DirectoryFile.ImportError(file: file, errors: errors) }
         let hasNumbers = table.columns["accountNumber"] != nil
         // A number can look like a token, and a mix-up would block nobody. So no column is called `account`.
         guard table.columns["participant"] != nil, hasNumbers != (table.columns["accountToken"] != nil) else {
             let reason = "the first line must name the column participant, and either accountToken or accountNumber"
             throw DirectoryFile.ImportError(file: file, errors: errors + [FileError(line: 1, reason: reason)])
         }
+        errors += table.columns.repeated.filter(["participant", "accountToken", "accountNumber", "scope"].contains)
+            .map { FileError(line: table.header[0].line, reason: "column '\($0)' appears twice") }
         // Without its scope, a lifted block would be set.
         if table.columns["scope"] == nil, let typed = Spelling("scope").closest(of: table.columns.names, name: { $0 }) {
             errors.append(FileError(line: 1, reason: "there is no column '\(typed)': did you mean 'scope'?"))
@@ -29,7 +27,7 @@ package enum BlockFile {
         let key = hasNumbers ? try key() : nil
         var orders: [BlockOrder] = []
         var lines: [String: Int] = [:]
-        for row in table.rows {
+        for row in table.rows where errors.count < CSVTable.mostErrors {
             var reader = RowReader(header: table.columns, fields: row)
             let block = reader.block(key: key)
             errors += reader.errors

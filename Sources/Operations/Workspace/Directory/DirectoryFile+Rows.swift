@@ -40,7 +40,7 @@ struct RowReader {
 
     private mutating func number(_ name: String, in range: ClosedRange<UInt64>) -> UInt64? {
         guard let text = required(name) else { return nil }
-        guard let value = UInt64(text) else { return wrong(name, "'\(text)' is not a whole number") }
+        guard let value = UInt64(text) else { return wrong(name, "'\(text.excerpt)' is not a whole number") }
         if range.contains(value) { return value }
         return wrong(name, "\(value) is not within \(range.lowerBound) to \(range.upperBound)")
     }
@@ -54,21 +54,21 @@ struct RowReader {
         guard let text = isRequired ? required(column) : field(column)?.text else { return nil }
         if column == minorUnits {
             guard text.contains(".") else { return number(column, in: range) }
-            return wrong(column, "'\(text)' is not a whole number: give minor units, or name the column \(decimal)")
+            return wrong(column, "'\(text.excerpt)' is not a whole number: give minor units, or name the column \(decimal)")
         }
         // The currency's own field has an error then.
         guard let currency else { return nil }
         do {
             return try header.minorUnits(text, in: currency, range: range)
         } catch {
-            return wrong(column, "'\(text)': \(error)")
+            return wrong(column, "'\(text.excerpt)': \(error)")
         }
     }
 
     private mutating func readCurrency() {
         guard let text = required("currency") else { return }
         currency = CurrencyCode(text: text)
-        if currency == nil { report("currency", "'\(text)' is not a currency: write its ISO 4217 code, as in CNY") }
+        if currency == nil { report("currency", "'\(text.excerpt)' is not a currency: write its ISO 4217 code, as in CNY") }
     }
 
     private mutating func participantID(_ name: String) -> ParticipantID? {
@@ -77,9 +77,9 @@ struct RowReader {
 
     private mutating func name<E: CaseIterable>(_ column: String) -> E? {
         guard let text = required(column) else { return nil }
-        if let value = E.allCases.first(where: { "\($0)" == text }) { return value }
+        if let value = E.allCases.first(where: { text.spells("\($0)") }) { return value }
         let known = E.allCases.map { "\($0)" }.joined(separator: ", ")
-        return wrong(column, "'\(text)' is not one of \(known)")
+        return wrong(column, "'\(text.excerpt)' is not one of \(known)")
     }
 
     /// `nil` if there are errors.
@@ -102,7 +102,9 @@ struct RowReader {
 
     /// The profile fields of a participant's row; `nil` if all are empty.
     mutating func profile(of participant: ParticipantID) -> ParticipantProfile? {
-        let texts = DirectoryFile.profileColumns.map { field($0)?.text ?? "" }
+        var texts = DirectoryFile.profileColumns.map { field($0)?.text ?? "" }
+        if let reason = texts[3].spoilage { return wrong("memberId", reason) }
+        texts[3].trimPrefix("'")
         guard texts.contains(where: { !$0.isEmpty }) else { return nil }
         let whole = ParticipantProfile(
             participant: participant, name: texts[0], bic: texts[1], clearingSystem: texts[2], memberID: texts[3],
@@ -158,12 +160,8 @@ struct RowReader {
     private mutating func debtors() -> Permission.Debtors? {
         guard let text = required("debtors") else { return nil }
         if let id = UInt32(text), id > 0 { return .one(ParticipantID(id)) }
-        if text.hasPrefix("every "),
-            let kind = ParticipantKind.allCases.first(where: { "\($0)" == String(text.dropFirst(6)) })
-        {
-            return .every(kind)
-        }
-        return wrong("debtors", "'\(text)' is neither a participant nor 'every KIND' (as in 'every bank')")
+        if let kind = ParticipantKind.allCases.first(where: { text.spells("every \($0)") }) { return .every(kind) }
+        return wrong("debtors", "'\(text.excerpt)' is neither a participant nor 'every KIND' (as in 'every bank')")
     }
 
     /// What a permission can allow. Only the participant that was paid sends refunds.
@@ -171,14 +169,14 @@ struct RowReader {
 
     private mutating func kinds() -> InstructionKinds {
         guard let text = required("kinds") else { return [] }
-        if text == "payments" { return .payments }
+        if text.spells("payments") { return .payments }
         var kinds: InstructionKinds = []
         for word in text.split(separator: "+") {
-            if let kind = Self.permittedKinds.first(where: { "\($0)" == word }) {
+            if let kind = Self.permittedKinds.first(where: { word.spells("\($0)") }) {
                 kinds.insert(InstructionKinds(kind))
             } else {
                 let known = Self.permittedKinds.map { "\($0)" }.joined(separator: ", ")
-                report("kinds", "'\(word)' is not one of payments, \(known)")
+                report("kinds", "'\(word.excerpt)' is not one of payments, \(known)")
             }
         }
         return kinds
@@ -196,7 +194,7 @@ struct RowReader {
         let status: MerchantStatus? = field("status") == nil ? .active : name("status")
         let country = field("country")?.text.uppercased() ?? ""
         if !country.isEmpty, !Merchant.countries.contains(country) {
-            report("country", "'\(country)' is no country of ISO 3166: give its two letters, as in CN")
+            report("country", "'\(country.excerpt)' is no country of ISO 3166: give its two letters, as in CN")
         }
         let latinName = latin("latinName", atMost: Limits.merchantLatinName)
         let latinCity = latin("latinCity", atMost: Limits.merchantLatinCity)
@@ -239,12 +237,7 @@ struct RowReader {
     private mutating func token(
         of account: String, in column: String, at participant: ParticipantID, key: AccountKey?
     ) -> UInt64? {
-        // A spreadsheet keeps 15 digits of a number.
-        let isRounded =
-            account.count > 15 && account.allSatisfy(\.isNumber) && account.dropFirst(15).allSatisfy { $0 == "0" }
-        if isRounded || account.uppercased().contains("E+") {
-            return wrong(column, "a spreadsheet may have lost digits: check the number, and write it with spaces")
-        }
+        if let reason = account.spoilage { return wrong(column, reason) }
         guard account.isAccountNumber, let key else {
             return wrong(column, "an account has up to 64 printable ASCII characters, with a letter or a digit")
         }
@@ -264,7 +257,7 @@ struct RowReader {
         guard let text = required(name) else { return nil }
         if let reason = ParticipantProfile.inputError(inName: text) { return wrong(name, reason) }
         if Merchant.isReadable(text, atMost: bytes) { return text }
-        return wrong(name, "'\(text)' has control characters, or more than \(bytes) bytes in UTF-8")
+        return wrong(name, "'\(text.excerpt)' has control characters, or more than \(bytes) bytes in UTF-8")
     }
 
     package static func key(_ instructing: ParticipantID, _ debtors: Permission.Debtors) -> String {

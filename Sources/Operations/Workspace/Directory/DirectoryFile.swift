@@ -100,10 +100,10 @@ package struct DirectoryFile: Sendable {
     }
 
     /// - Parameter key: is called only if the file has account numbers.
-    package init(path: String, key: () throws -> AccountKey) throws {
+    package init(utf8: [UInt8], file: String, key: () throws -> AccountKey) throws {
         var errors: [FileError] = []
-        let table = Self.table(try TopologyFile.readBytes(path, what: "participants file"), &errors)
-        try self.init(table, errors: errors, file: path, key: table.columns["account"] == nil ? nil : key())
+        let table = Self.table(utf8, &errors)
+        try self.init(table, errors: errors, file: file, key: table.columns["account"] == nil ? nil : key())
     }
 
     package init(text: String, file: String, key: AccountKey? = nil) throws(ImportError) {
@@ -115,7 +115,7 @@ package struct DirectoryFile: Sendable {
     private static func table(_ bytes: [UInt8], _ errors: inout [FileError]) -> CSVTable {
         let all = participantColumns + permissionColumns + merchantColumns + ["account"]
         let known = all.flatMap { [$0, columns(ofAmount: $0).minorUnits, columns(ofAmount: $0).decimal] }
-        return CSVTable(bytes: bytes, known: known, hasComments: true, errors: &errors)
+        return CSVTable(utf8: bytes, known: known, comments: .unlessRow, errors: &errors)
     }
 
     /// Error messages use `file` as the name.
@@ -128,7 +128,7 @@ package struct DirectoryFile: Sendable {
             errors.isEmpty || !table.rows.isEmpty
         else { throw ImportError(file: file, errors: errors) }
         var seen: [String: Int] = [:]
-        for row in table.rows {
+        for row in table.rows where errors.count < CSVTable.mostErrors {
             var reader = RowReader(header: table.columns, fields: row)
             let read = content.changes(&reader, key: key)
             errors += reader.errors
@@ -169,7 +169,7 @@ package struct DirectoryFile: Sendable {
         for (index, (field, name)) in zip(header, names).enumerated() {
             if !known.contains(name) {
                 let columns = known.map(choices).joined(separator: ", ")
-                errors.append(field.error("unknown column '\(field.text)': the columns are \(columns)"))
+                errors.append(field.error("unknown column '\(field.text.excerpt)': the columns are \(columns)"))
             } else if amounts.contains(field.text) {
                 let (minorUnits, decimal) = columns(ofAmount: name)
                 errors.append(

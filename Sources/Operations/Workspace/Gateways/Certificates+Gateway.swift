@@ -3,6 +3,7 @@ import SuanpanCommandSupport
 import SuanpanConfiguration
 import SuanpanFiles
 import SuanpanTLS
+import SuanpanText
 
 /// The certificates of the gateways, and the files of their callers.
 ///
@@ -37,19 +38,46 @@ extension Certificates {
             let name = Self.name(of: caller)
             if !FileStore.exists(certificate(name)) { try issue(participant: caller, cluster: cluster) }
             try writeBrowserFile(name)
-            let lines = [("cacert", authority), ("cert", certificate(name)), ("key", key(name))].map { option, path in
-                // For curl, a colon ends the path of a certificate.
-                let path = option == "cert" ? path.replacing(":", with: "\\:") : path
-                let quoted = path.replacing("\\", with: "\\\\").replacing("\"", with: "\\\"")
-                return "\(option) = \"\(quoted)\"\n"
-            }
-            try FileStore.replace(curlFile(name), with: lines.joined())
+            try writeCurlFile(name)
         }
     }
 
+    private func writeCurlFile(_ name: String) throws(Failure) {
+        let text = [("cacert", authority), ("cert", certificate(name)), ("key", key(name))].map { option, path in
+            // For curl, a colon ends the path of a certificate.
+            let path = option == "cert" ? path.replacing(":", with: "\\:") : path
+            let quoted = path.replacing("\\", with: "\\\\").replacing("\"", with: "\\\"")
+            return "\(option) = \"\(quoted)\"\n"
+        }.joined()
+        if FileStore.read(curlFile(name)) != text { try FileStore.replace(curlFile(name), with: text) }
+    }
+
+    /// The days until the gateways' server certificate expires, if a renewal would lengthen them. `nil` also if there
+    /// is no such certificate, or if it is revoked.
+    package var gatewayServerDaysLeft: Int? {
+        guard let trust = try? Trust(authorityPEM: FileStore.bytes(authority), revokedPEM: lists()),
+            let stored = try? trust.inspect(FileStore.bytes(certificate(Self.gatewayServer))),
+            [.valid, .expired].contains(stored.status),
+            (try? trust.inspectAuthorities())?.contains(where: { $0.end > stored.end }) == true
+        else { return nil }
+        return (Int(stored.end.milliseconds) - Int(Clocks.wall().milliseconds)) / 86_400_000
+    }
+
+    /// Renews what time or a move of the workspace has outdated: the server certificate, and the paths for curl.
+    package func refreshGatewayFiles(hosts: [String]) throws(Failure) {
+        for name in names where FileStore.exists(curlFile(name)) { try writeCurlFile(name) }
+        guard let days = gatewayServerDaysLeft, days < 180, FileStore.exists(key("ca")) else { return }
+        try issueServer(Self.gatewayServer, hosts: hosts, by: issuer())
+    }
+
     func issueServer(_ name: String, hosts: [String], by issuer: CertificateAuthority) throws(Failure) {
+        var validity = Self.validity
+        if name == Self.gatewayServer {
+            // Apple's systems refuse a server certificate of more than 825 days. Its last second counts too.
+            validity.notAfter = WallTime(milliseconds: validity.notBefore.milliseconds + 825 * 86_400_000 - 1_000)
+        }
         let issued = try Self.attempt("\(certificate(name)) cannot be made") {
-            try issuer.issue(uris: [], hosts: hosts, name: name, serves: true, validity: Self.validity)
+            try issuer.issue(uris: [], hosts: hosts, name: name, serves: true, validity: validity)
         }
         try write(name, issued)
     }

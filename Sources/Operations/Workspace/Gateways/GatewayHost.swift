@@ -6,7 +6,7 @@ import SuanpanFiles
 package struct GatewayHost: Codable, Hashable, Sendable {
     /// The DNS name or IP address in the callers' URL.
     package let name: String
-    /// The IP address on which the gateways listen. For a DNS name, that is every IPv4 address: the name may be known
+    /// The IP address on which the gateways listen. For a DNS name, that is every address: the name may be known
     /// only to the caller, or lead to a forwarded port.
     package let address: String
     /// Whether a socket on `address` also takes the connections to 127.0.0.1.

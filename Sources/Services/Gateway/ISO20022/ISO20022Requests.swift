@@ -25,7 +25,7 @@ struct ISO20022Requests: GatewayPart {
             guard !call.parties.isEmpty else {
                 throw Problem(.forbidden, "this gateway serves no participant of yours")
             }
-            let inbound = try InboundMessage(Array(call.request.body.readableBytesView))
+            let inbound = try InboundMessage(Array(call.request.body.readableBytesView), charset: call.charset)
             let wait = try call.wait()
             message = inbound
             let content = try inbound.content(schemas: schemas)

@@ -92,7 +92,7 @@ final class Batches: GatewayPart {
         let confirmed = try call.number("confirm", in: 0...Batch.maximumRows) ?? 0
         let wait = try call.wait()
         let client = try call.member(debtor).client
-        var batch = try await read(batch: Array(call.request.body.readableBytesView), of: debtor, with: client)
+        var batch = try await read(batch: call.csv(), of: debtor, with: client)
         if batch.rows.contains(where: \.isNumbered) { batch.paddedLengths = try await paddedLengths(for: batch) }
         guard let open = try await openDays(of: client.topology.slots.home(of: debtor)) else {
             throw Problem(.unavailable, "the cluster has no open business day yet: upload the file again")

@@ -106,7 +106,10 @@ package final class GatewayServer: Sendable {
 
     private func serve(_ listener: Listener, adminPort: Int, ready: @Sendable (Int, Int) -> Void) async throws {
         var sockets: [any Channel] = []
-        for host in hosts { sockets.append(try await bind(host, port) { try listener.value.accept($0) }) }
+        for host in hosts {
+            let port = sockets.first?.localAddress?.port ?? port
+            sockets.append(try await bind(host, port) { try listener.value.accept($0) })
+        }
         await withDiscardingTaskGroup { group in
             group.addTask { await self.service.follow() }
             group.addTask { await Self.returnFreedMemory() }
@@ -145,7 +148,7 @@ package final class GatewayServer: Sendable {
                 .serverChannelOption(.backlog, value: 1_024)
                 .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
                 .childChannelInitializer { channel in channel.eventLoop.makeCompletedFuture { try accept(channel) } }
-                .bind(host: host, port: port).get()
+                .bind(host: SuanpanService.Listener.bound(host), port: port).get()
         } catch {
             throw SocketError(error, address: host, port: port, local: host)
         }

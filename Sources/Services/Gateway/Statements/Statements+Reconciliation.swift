@@ -1,4 +1,3 @@
-import NIOCore
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanGatewayModel
@@ -14,10 +13,8 @@ extension Statements {
         let isPartial = try call.choice("partial", of: ["false", "true"]) == "true"
         let statement = try await statement(of: participant, window: window)
         do {
-            let own = try call.request.body.withUnsafeReadableBytes {
-                try OwnPayments(csv: $0, of: participant, currency: statement.currency, window: window) {
-                    PaymentID($0)?.transaction
-                }
+            let own = try OwnPayments(csv: call.csv(), of: participant, currency: statement.currency, window: window) {
+                PaymentID($0)?.transaction
             }
             return HTTPResponse(json: try await compare(own, with: statement, isPartial: isPartial))
         } catch let errors as OwnPayments.Errors {

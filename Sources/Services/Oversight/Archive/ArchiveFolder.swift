@@ -62,6 +62,11 @@ struct ArchiveFolder: Sendable {
         return (status.st_size, .seconds(status.st_ctim.tv_sec) + .nanoseconds(status.st_ctim.tv_nsec))
     }
 
+    /// The names in a folder that users fill. Editors and file managers keep hidden files there.
+    func userFiles(in folder: String) throws -> [String] {
+        try names(in: folder).filter { !$0.hasPrefix(".") && !$0.hasPrefix("~$") }
+    }
+
     func read(_ name: String) throws -> [UInt8] {
         guard let content = FileManager.default.contents(atPath: self[name]) else { throw failure("read", name, errno) }
         return Array(content)

@@ -34,8 +34,8 @@ package struct Declarations: Sendable {
             "SELECT id, currency FROM participants WHERE kind = 'paymentInstitution'")
         currencies = Dictionary(uniqueKeysWithValues: institutions.map { ($0.id, $0.currency) })
         let folder = ArchiveFolder(archive.folder)
-        for name in try folder.names(in: "declarations") where name.lowercased().hasSuffix(".csv") {
-            let found = read(try folder.read("declarations/\(name)"), name: name)
+        for name in try folder.userFiles(in: "declarations") {
+            let found = read(folder["declarations/\(name)"], name: name)
             errors += found.sorted { $0.line < $1.line }.map { LineError(file: name, error: $0) }
         }
     }
@@ -49,9 +49,22 @@ package struct Declarations: Sendable {
             + (rows.isEmpty ? "" : "INSERT INTO declarations VALUES \(rows.joined(separator: ",\n"));\n")
     }
 
+    private mutating func read(_ path: String, name: String) -> [FileError] {
+        guard name.lowercased().hasSuffix(".csv") else {
+            return [FileError(line: 1, reason: "it is not used, because its name does not end with .csv")]
+        }
+        do throws(InputFile.Unreadable) {
+            return read(try InputFile(path, limit: .table).bytes, name: name)
+        } catch {
+            return [FileError(line: 1, reason: error.reason)]
+        }
+    }
+
     private mutating func read(_ bytes: [UInt8], name: String) -> [FileError] {
+        let utf8: [UInt8]
+        do { utf8 = try TextEncoding.utf8(bytes) } catch { return [error] }
         var errors: [FileError] = []
-        let table = CSVTable(bytes: bytes, known: Self.required + Self.amounts, errors: &errors)
+        let table = CSVTable(utf8: utf8, known: Self.required + Self.amounts, errors: &errors)
         let amounts = Self.amounts.filter { table.columns[$0] != nil }
         let header = table.columns
         guard amounts.count == 1, Self.required.allSatisfy({ header[$0] != nil }), header.repeated.isEmpty else {
@@ -78,9 +91,7 @@ package struct Declarations: Sendable {
         else {
             throw wrong("participant", "the archive has no payment institution with this id")
         }
-        guard let day = BusinessDay(compactText: text("day").filter { $0 != "-" }) else {
-            throw wrong("day", "write a business day as in 2026-11-23")
-        }
+        guard let day = BusinessDay(text: text("day")) else { throw wrong("day", "give \(BusinessDay.textForm)") }
         guard let currency = CurrencyCode(text: text("currency")), currency.letters == letters else {
             throw wrong("currency", "participant \(participant) has the currency \(letters)")
         }
@@ -93,7 +104,7 @@ package struct Declarations: Sendable {
         } else {
             do {
                 amount = try header.minorUnits(
-                    text(column), in: currency, range: 0...UInt64(Int64.max), mayLackZeros: true)
+                    text(column), in: currency, range: 0...UInt64(Int64.max))
             } catch {
                 throw wrong(column, error.description)
             }

@@ -137,11 +137,11 @@ package struct Report: Sendable {
 
     /// The text of each CSV file by its name. `gaps.csv` speaks for the files that have no rows.
     package var csvFiles: [String: String] {
-        var list = CSVWriter(["firstWindow", "lastWindow", "reason"])
+        var list = CSVWriter(["firstWindow", "lastWindow", "reason"], forSpreadsheet: true)
         for gap in gaps { list.append(["\(gap.first)", "\(gap.last)", gap.reason]) }
         var files = ["gaps.csv": list.text]
         for section in sections {
-            var csv = CSVWriter(section.columns + ["gaps"])
+            var csv = CSVWriter(section.columns + ["gaps"], forSpreadsheet: true)
             for row in section.rows { csv.append(row + [gaps.field]) }
             files["\(section.name).csv"] = csv.text
         }

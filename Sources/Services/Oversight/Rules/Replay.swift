@@ -23,39 +23,37 @@ package struct Replay: Sendable {
     ///   - first: it has the instructing participant, the day and the first sequence number for all ids.
     package init(_ bytes: [UInt8], banks: [ParticipantID], currency: CurrencyCode, first: TransactionID) throws {
         func bank(of token: UInt64) -> ParticipantID { banks[Int(token % UInt64(banks.count))] }
-        try bytes.withUnsafeBytes { bytes in
-            try CSVLines.read(bytes) { lines in
-                let header = try lines.readHeader(known: Self.columns)
-                let at = try header.indices(of: Self.columns)
-                while lines.advance() {
-                    if let error = lines.error { throw error }
-                    let row = at.map(lines.text)
-                    let line = lines.number
-                    guard let seconds = UInt32(row[0]) else {
-                        throw FileError(line: line, field: "time", reason: "give whole seconds since 1970")
-                    }
-                    let amount: UInt64
-                    do {
-                        amount = try header.minorUnits(row[3], in: currency, mayLackZeros: true)
-                    } catch {
-                        throw FileError(line: line, field: "amount", reason: "\(error)")
-                    }
-                    let payer = Self.token(row[1])
-                    let payee = Self.token(row[2])
-                    let id = TransactionID(
-                        debtor: bank(of: payer), instructing: first.instructing, day: first.day,
-                        sequence: first.sequence + UInt64(payments.count))
-                    var payment = Instruction(
-                        id: id, kind: .gatewayPayment, amount: amount, currency: currency.number,
-                        creditor: bank(of: payee))
-                    payment.debtorAccount = payer
-                    payment.creditorAccount = payee
-                    payment.merchant = Self.token(row[4])
-                    payment.reference = UInt64(seconds) * 1_000_000
-                    payments.append(payment)
-                    label(payer, at: id.debtor, attempt: row[6], pattern: row[5], payment: id)
-                    label(payee, at: payment.creditor, attempt: row[7], pattern: row[5], payment: id)
+        try CSVLines.read(bytes) { lines in
+            let header = try lines.readHeader(known: Self.columns)
+            let at = try header.indices(of: Self.columns)
+            while lines.advance() {
+                if let error = lines.error { throw error }
+                let row = at.map(lines.text)
+                let line = lines.number
+                guard let seconds = UInt32(row[0]) else {
+                    throw FileError(line: line, field: "time", reason: "give whole seconds since 1970")
                 }
+                let amount: UInt64
+                do {
+                    amount = try header.minorUnits(row[3], in: currency)
+                } catch {
+                    throw FileError(line: line, field: "amount", reason: "\(error)")
+                }
+                let payer = Self.token(row[1])
+                let payee = Self.token(row[2])
+                let id = TransactionID(
+                    debtor: bank(of: payer), instructing: first.instructing, day: first.day,
+                    sequence: first.sequence + UInt64(payments.count))
+                var payment = Instruction(
+                    id: id, kind: .gatewayPayment, amount: amount, currency: currency.number,
+                    creditor: bank(of: payee))
+                payment.debtorAccount = payer
+                payment.creditorAccount = payee
+                payment.merchant = Self.token(row[4])
+                payment.reference = UInt64(seconds) * 1_000_000
+                payments.append(payment)
+                label(payer, at: id.debtor, attempt: row[6], pattern: row[5], payment: id)
+                label(payee, at: payment.creditor, attempt: row[7], pattern: row[5], payment: id)
             }
         }
     }

@@ -84,11 +84,19 @@ extension Archive {
     /// The built-in rules and the files of the folder `rules`, by name. A file replaces the built-in rule of its name.
     package func rules() throws -> [Rule] {
         let files = ArchiveFolder(folder)
-        let own = try files.names(in: "rules").filter { $0.hasSuffix(".sql") && !$0.hasPrefix(".") }.map { file in
-            let text = String(decoding: try files.read("rules/\(file)"), as: UTF8.self)
-            return Rule(name: String(file.dropLast(".sql".count)), sql: String(text.trimmingPrefix("\u{FEFF}")))
+        let own = try files.userFiles(in: "rules").filter(Self.isRule).map { file in
+            Rule(
+                name: String(file.dropLast(".sql".count)),
+                sql: try InputFile(files["rules/\(file)"], limit: .settings).text())
         }
         return (own + Rule.builtIn.filter { rule in !own.contains { $0.name == rule.name } })
             .sorted { $0.name < $1.name }
     }
+
+    /// The files of the folder `rules` that are no rules.
+    package func unusedRuleFiles() throws -> [String] {
+        try ArchiveFolder(folder).userFiles(in: "rules").filter { !Self.isRule($0) }
+    }
+
+    private static func isRule(_ name: String) -> Bool { name.lowercased().hasSuffix(".sql") }
 }

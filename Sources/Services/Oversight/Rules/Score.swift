@@ -15,7 +15,7 @@ package struct Label: Hashable, Sendable {
     /// Reads a key file. Throws a `FileError`.
     package static func read(_ bytes: [UInt8]) throws -> [Label] {
         var errors: [FileError] = []
-        let table = CSVTable(bytes: bytes, known: columns, errors: &errors)
+        let table = CSVTable(utf8: bytes, known: columns, errors: &errors)
         if let error = errors.first { throw error }
         let at = try table.columns.indices(of: columns)
         return try table.rows.map { row in

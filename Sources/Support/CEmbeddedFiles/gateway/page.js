@@ -58,7 +58,8 @@ function save(name, content) {
 }
 
 const remarks = list => list?.length && table(['Line', 'Column', 'Remark'],
-  list.map(one => [cell(`${one.line ?? ''}`), cell(one.field ?? `${one.column ?? ''}`), cell(one.detail)]))
+  list.map(one => [cell(`${one.line ?? ''}`), cell(one.field ?? `${one.column ?? ''}`),
+    cell(one.detail.replace(/state its encoding.*/, "choose it under 'Encoding of your files'"))]))
 const failure = problem => [note('bad', problem.detail ?? `${problem}`), remarks(problem.errors)]
 
 // Shows a card's work. Its inputs wait meanwhile, so that no late response replaces a newer one.
@@ -74,7 +75,9 @@ async function work(card, text, task) {
 function onFile(input, card, task) {
   $(input).onchange = async () => {
     const [file] = $(input).files
-    if (file) await work(card, `Checking ${file.name}…`, async () => task(file.name, await file.arrayBuffer()))
+    const type = `text/csv; charset=${$('encoding').value}`
+    const read = async () => new Blob([await file.arrayBuffer()], {type})
+    if (file) await work(card, `Checking ${file.name}…`, async () => task(file.name, await read()))
     $(input).value = ''
   }
 }
@@ -294,6 +297,8 @@ async function start() {
   await refresh()
   const header = '\ufeffdate,reference,creditor,account,name,amountDecimal,text,debtorAccount,debtorName'
   $('template').onclick = async () => save('template.csv', `${header}\n${(await json('caller')).day},,,,,,,,\n`)
+  $('encoding').value = localStorage.encoding ?? 'UTF-8'
+  $('encoding').onchange = () => { localStorage.encoding = $('encoding').value }
   onFile('batch', 'batch-result', (name, bytes) => preview('batch-result', name, bytes))
   onForm('single', previewSingle)
   onForm('refund', previewRefund)
