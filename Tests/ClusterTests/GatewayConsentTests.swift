@@ -57,7 +57,8 @@ struct GatewayConsentTests {
         try cluster.mustRun(["oversight", "block", "add", "3001", "--account", "0012345678"])
         #expect(try pay("c", from: #""0012.345.678""#) == "blockedByAuthority")
         #expect(try pay("d", from: "null") == "accountMissing" && pay("a", from: "null") == "accepted")
-        #expect(try other.refund(bank.id("b"), as: other.id("stopped")).json["outcome"] as? String == "blockedByAuthority")
+        #expect(
+            try other.refund(bank.id("b"), as: other.id("stopped")).json["outcome"] as? String == "blockedByAuthority")
         try cluster.mustRun(["oversight", "block", "add", "3001", "--account", "0012345678", "--scope", "paying"])
         #expect(try other.refund(bank.id("b"), as: other.id("back")).json["outcome"] as? String == "accepted")
         #expect(try bank.refund(other.id("back"), as: bank.id("forth")).status == 422)

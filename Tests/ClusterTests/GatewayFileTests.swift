@@ -29,7 +29,8 @@ extension RealProcesses {
         let oneLine = try bank.post("/v1/batches", "date,reference", type: "application/x-www-form-urlencoded")
         #expect(oneLine.status == 422 && oneLine.body.contains("--data-binary"))
 
-        let validity = try shell(#"openssl x509 -in "$1"/certificates/gateway-server.pem -noout -checkend $((825 * 86400))"#)
+        let validity = try shell(
+            #"openssl x509 -in "$1"/certificates/gateway-server.pem -noout -checkend $((825 * 86400))"#)
         #expect(validity.out.contains("will expire"), "\(validity)")
         guard try shell("grep -q ' lo$' /proc/net/if_inet6").code == 0 else { return }
         let port = try #require(bank.address.split(separator: ":").last)

@@ -29,7 +29,9 @@ struct QRCodeTests {
         return String(decoding: output.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)
     }
 
-    @Test(.needsZBar, arguments: ["1", "杭州 QR Code Symbol", "西湖茶馆", "老王", "谢伟", "Zoë", String(repeating: "0123456789", count: 56)])
+    @Test(
+        .needsZBar,
+        arguments: ["1", "杭州 QR Code Symbol", "西湖茶馆", "老王", "谢伟", "Zoë", String(repeating: "0123456789", count: 56)])
     func aScannerReadsIt(text: String) throws {
         #expect(try scan(try #require(QRCode(text))) == text)
     }

@@ -105,11 +105,13 @@ package final class EngineCluster {
     /// - Parameter isBootstrapped: otherwise all nodes wait on empty disks.
     package init(
         _ topology: ClusterTopology, seed: UInt64 = 1, isBootstrapped: Bool = true, wall: WallTime? = nil,
-        configure: @escaping (inout EngineConfiguration) -> Void = { _ in },
+        version: ClusterVersion = .highest, configure: @escaping (inout EngineConfiguration) -> Void = { _ in },
         watch: @escaping (Event, MonotonicTime) -> Void = { _, _ in }
     ) {
         self.topology = topology
-        firstMap = ClusterMap(topology, bootstrapID: 1)
+        var map = ClusterMap(topology, bootstrapID: 1)
+        (map.requiredVersion, map.activeVersion) = (version, version)
+        firstMap = map
         self.seed = seed
         self.configure = configure
         self.watch = watch

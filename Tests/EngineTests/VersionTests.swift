@@ -19,7 +19,9 @@ struct VersionTests {
         cluster.settle()
         let refusal = try #require(client.refusals[0])
         #expect(refusal.code == .unsupportedVersion && client.connection == nil)
-        #expect(refusal.message.contains("cluster version \(ClusterVersion.highest), and the other one version 9"), "\(refusal)")
+        #expect(
+            refusal.message.contains("cluster version \(ClusterVersion.highest), and the other one version 9"),
+            "\(refusal)")
     }
 
     private func upgraded(_ map: ClusterMap) -> ClusterMap {
@@ -40,7 +42,9 @@ struct VersionTests {
         TestPeer(ReplicaID(3), of: machine, cluster).send(.clusterMap, writer.bytes)
         cluster.settle()
         let failure = try #require(machine.fatal)
-        #expect(failure.isConfiguration && failure.text.hasPrefix("the cluster map needs cluster version \(ClusterVersion.highest.next)"))
+        #expect(
+            failure.isConfiguration
+                && failure.text.hasPrefix("the cluster map needs cluster version \(ClusterVersion.highest.next)"))
         #expect(machine.disk.map?.versionError == nil)
     }
 
@@ -56,7 +60,9 @@ struct VersionTests {
         machine.startsAsNewcomer = true
         cluster.start(NodeID(3))
         let failure = try #require(machine.fatal)
-        #expect(failure.isConfiguration && failure.text.hasPrefix("the file '\(file)' needs cluster version \(ClusterVersion.highest.next)"))
+        #expect(
+            failure.isConfiguration
+                && failure.text.hasPrefix("the file '\(file)' needs cluster version \(ClusterVersion.highest.next)"))
         #expect(machine.disk.written == written)
     }
 }

@@ -10,7 +10,10 @@ struct BatchTests {
     private let today = BusinessDay(compactText: "20261123")!
 
     private func read(_ text: String, debtor: UInt32 = 104) throws -> Batch {
-        try Batch(TextEncoding.utf8(Array(text.utf8)), debtor: ParticipantID(debtor), currency: CurrencyCode(letters: "CNY")!, key: key) {
+        try Batch(
+            TextEncoding.utf8(Array(text.utf8)), debtor: ParticipantID(debtor), currency: CurrencyCode(letters: "CNY")!,
+            key: key
+        ) {
             ["2": 2, "EXMPCNBJ": 2, "3": 3, "104": 104][$0].map { ParticipantID($0) }
         }
     }

@@ -77,7 +77,6 @@ struct BulkTests {
             ["yes", "no", "wrong", "cancelled"].map { (payer.id($0), request) } + [(payer.id("21"), foreign)]
         #expect(try payer.post("/v1/payments?wait=0", Bulk.payments(payments)).status == 202)
         #expect(try bank.put("/v1/payments/\(bank.id("own"))?wait=0", foreign).status == 202)
-        // A response to a cancelled request gets `voided` while the gateway still lists the request, and later 404.
         func awaitRequests(_ count: Int) throws {
             try eventually("\(count) open requests") {
                 try (bank.get("/v1/authorisations").json["requests"] as? [Any])?.count == count
@@ -93,7 +92,7 @@ struct BulkTests {
             ((payer.id("wrong"), #"{"approved": "perhaps"}"#), "422 invalid"),
             ((payer.id("no"), #"{"approved": false, "reason": "accountBlocked"}"#), "200 accountBlocked"),
             ((payer.id("never"), yes), "404 notFound"),
-            ((payer.id("cancelled"), yes), "404 notFound"),
+            ((payer.id("cancelled"), yes), "200 voided"),
             ((payer.id("yes"), yes), "200 accepted"),
         ]
         let reply = try bank.post("/v1/authorisations", Bulk.responses(cases.map(\.item)))

@@ -142,9 +142,10 @@ struct OpenRequestTests {
         }
     }
 
-    @Test(arguments: ["creditor", "debtor"])
-    func aBankThatDeclinesLearnsThatTheSenderHasCancelled(side: String) throws {
-        let network = try TestNetwork()
+    @Test(arguments: ["creditor", "debtor"], [ClusterVersion.first, .second])
+    func aBankThatDeclinesLearnsThatTheSenderHasCancelled(side: String, version: ClusterVersion) throws {
+        let network = try TestNetwork(version: version)
+        let isTold = side == "debtor" || version >= .second
         defer { network.end() }
         let sender = try network.gateway(as: 3)
         let asked = side == "debtor" ? 20 : 21
@@ -158,8 +159,8 @@ struct OpenRequestTests {
         // The second gateway has been down so far.
         for bank in [bank, try network.gateway(as: asked, number: 2)] {
             let replies = try paths.map { try bank.put($0 + "/authorisation", #"{"approved": false}"#) }
-            #expect(replies.map(\.summary) == [side == "debtor" ? "200 voided" : "404 notFound", "200 accepted"])
-            #expect(side == "debtor" || replies[0].body.contains("nothing is paid"))
+            #expect(replies.map(\.summary) == [isTold ? "200 voided" : "404 notFound", "200 accepted"])
+            #expect(isTold || replies[0].body.contains("nothing is paid"))
         }
         // A gateway that does not serve a bank cannot tell it that nothing is paid.
         bank.gateway.members[ParticipantID(UInt32(asked))] = nil

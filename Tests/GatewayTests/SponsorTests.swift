@@ -92,10 +92,10 @@ struct SponsorTests {
         try small.awaitEvent("authorisationRequest", id)
         #expect(try payer.caller.put("/v1/payments/\(id)/cancellation").result == "voided")
         #expect(try small.send(small.pacs002(original(1) + "<TxSts>RJCT</TxSts>")) == "200 RJCT DS02")
-        // A gateway that starts only now has never seen the request. Only its reply in JSON is final.
+        // A gateway that starts only now has never seen the request. Its reply in JSON is final.
         let late = try XMLBank(caller: network.gateway(as: small.participant, number: 3))
         #expect(try late.send(late.pacs002(original(1) + "<TxSts>RJCT</TxSts>")) == "202 PDNG AG09")
-        #expect(try late.caller.put("/v1/payments/\(id)/authorisation", #"{"approved": false}"#).status == 404)
+        #expect(try late.caller.put("/v1/payments/\(id)/authorisation", #"{"approved": false}"#).result == "voided")
     }
 
     @Test func otherDetoursAreRejected() throws {

@@ -198,6 +198,6 @@ struct TrapTests {
         }
         // On a busy machine, a request may be too old for a trap.
         let failures = ["503", "lost", "202", "502", "cutInBody"].map { "\($0) accepted" }
-        #expect(seen.filter { $0 != "accepted" } == failures + ["404", "rejected"])
+        #expect(seen.filter { $0 != "accepted" } == failures + ["rejected", "rejected"])
     }
 }

@@ -19,7 +19,9 @@ struct UpgradeTests {
         census.reports[1].highestVersion = .highest
         census.reports.removeFirst()
         let text = #expect(throws: MapEditError.self) { try census.checked(.upgrade(next)) }?.description ?? ""
-        #expect(text.contains("node 1 does not report") && text.contains("node 2 knows only version 1"), "\(text)")
+        #expect(
+            text.contains("node 1 does not report")
+                && text.contains("node 2 knows only version \(ClusterVersion.highest)"), "\(text)")
         #expect(!text.contains("node 3"))
     }
 

@@ -107,7 +107,9 @@ struct ReadingTests {
             let head = declared.map { "<?xml version='1.0' encoding = \"\($0)\"?>" } ?? ""
             // In GBK, the bytes of these two letters are 谢伟.
             let text = head + pacs008().replacing("Zoë &amp; 老王", with: "лΰ")
-            guard case .transfers(let all) = try InboundMessage(Array(text.utf8), charset: charset).content() else { return nil }
+            guard case .transfers(let all) = try InboundMessage(Array(text.utf8), charset: charset).content() else {
+                return nil
+            }
             return all[0].debtor.name
         }
         for (declared, charset) in [("GBK", nil), (nil, "gbk"), ("GB2312", "gb18030")] as [(String?, String?)] {

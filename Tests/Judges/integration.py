@@ -208,8 +208,6 @@ CASES = [
         "ACCOUNTS = ": "seen = set()\nACCOUNTS = ",
         "for payment in payments]": 'for payment in payments if payment["id"] not in seen]'
             + NEXT_LINE + 'seen.update(payment["id"] for payment in payments); time.sleep(0.1)'}),
-    Case("retries-404", "bank.py", "noResponse", "vanishedRequest",
-         answering_singly((200,)) | {"not in (202, 429)": "not in (202, 404, 429)"}),
     Case("books-approval", "bank.py", "neverCredited", "failedApproval", {
         BOOKED_KINDS: 'if (kind := kind.replace("authorisationRequest", "credit")) in ("debit", "credit"):'}),
     Case("forgets-day", "bank.py", "neverBooked", "sameReference", telling_repeats_by(0, 1, 3)),

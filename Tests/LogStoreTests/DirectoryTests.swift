@@ -55,7 +55,9 @@ import Testing
     }
 
     /// The last development build before 0.1 wrote 13.
-    @Test(arguments: [FileName.identity, .segment(1), .spareSegment, .checkpoint(ShardID(1), LogIndex(9))], [2, 13])
+    @Test(
+        arguments: [FileName.identity, .segment(1), .spareSegment, .checkpoint(ShardID(1), LogIndex(9))],
+        [Int(ClusterVersion.highest.next.rawValue), 13])
     func aFileOfAnUnknownVersionIsRefusedBeforeAnyWrite(file: FileName, version: Int) throws {
         let harness = LogHarness.fresh()
         harness.snapshot(ShardID(1), index: LogIndex(9), term: Term(1), state: [1, 2, 3])

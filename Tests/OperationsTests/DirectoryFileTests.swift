@@ -171,7 +171,8 @@ struct DirectoryFileTests {
     }
 
     @Test(arguments: [
-        "id,kind,currency,netDebitCapDecimal\n1001,Bank,cny,1234.5", "id,kind,currency,netDebitCapDecimal,status\n1001,BANK,CNY,1234.50,Active",
+        "id,kind,currency,netDebitCapDecimal\n1001,Bank,cny,1234.5",
+        "id,kind,currency,netDebitCapDecimal,status\n1001,BANK,CNY,1234.50,Active",
         "Participants 2027,,,\n,,,\nid,kind,currency,netDebitCapDecimal\n1001,bank,CNY,1234.5",
         "名单\nid;kind;currency;netDebitCapDecimal\n# a remark;;;\n1001;bank;CNY;1234,5",
     ])

@@ -60,7 +60,8 @@ struct RevocationTests {
         let first = try revoke(authority, clients[0])
         let both = try authority.revoke([clients[1].certificatePEM], after: first, at: time)
         // It has the latest date, but was made from an old list.
-        let forked = try authority.revoke([clients[2].certificatePEM], after: nil, at: WallTime(milliseconds: time.milliseconds + 60_000))
+        let forked = try authority.revoke(
+            [clients[2].certificatePEM], after: nil, at: WallTime(milliseconds: time.milliseconds + 60_000))
         server.revokedPEM = first
         #expect(try server.revoking([[], revoke(authority), revoke(stranger, credentials(stranger, node))]) == server)
         let newer = try server.revoking([both])

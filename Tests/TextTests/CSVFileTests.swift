@@ -7,7 +7,9 @@ import Testing
 /// Whole files as other programs write them. Python's `csv` and `codecs` write and judge them.
 struct CSVFileTests {
     /// The header and the rows, or the errors.
-    private func read(_ bytes: some Sequence<UInt8>, stated: String? = nil, comments: CSVLines.Comments = .none) -> [[String]] {
+    private func read(_ bytes: some Sequence<UInt8>, stated: String? = nil, comments: CSVLines.Comments = .none)
+        -> [[String]]
+    {
         var errors: [FileError] = []
         let text: [UInt8]
         do { text = try TextEncoding.utf8(Array(bytes), stated: stated, hint: "HINT") } catch { return [["\(error)"]] }
@@ -67,7 +69,8 @@ struct CSVFileTests {
         let files: [[UInt8]] = try python(
             "print(json.dumps([list(f'id,name\\n1,{name}\\n'.encode(encoding)) for encoding, name in given]))", names)
         for (name, bytes) in zip(names, files) {
-            #expect(read(bytes)[0][0].hasPrefix("line 2: the text is not UTF-8 (Chinese Excel saves GB18030)"), "\(name)")
+            #expect(
+                read(bytes)[0][0].hasPrefix("line 2: the text is not UTF-8 (Chinese Excel saves GB18030)"), "\(name)")
             let stated = name[0] == "latin-1" ? "ISO-8859-1" : name[0].replacing("euc_", with: "euc-")
             #expect(read(bytes, stated: stated).last == ["1", name[1]], "\(name)")
         }
@@ -224,7 +227,9 @@ struct CSVFileTests {
                 bytes.insert(UInt8(random.below(256)), at: Int(random.below(UInt64(bytes.count + 1))))
             }
             var errors: [FileError] = []
-            let table = CSVTable(utf8: (try? TextEncoding.utf8(bytes)) ?? bytes, known: ["a", "1"], comments: seed > 2 ? .unlessRow : .none, errors: &errors)
+            let table = CSVTable(
+                utf8: (try? TextEncoding.utf8(bytes)) ?? bytes, known: ["a", "1"],
+                comments: seed > 2 ? .unlessRow : .none, errors: &errors)
             #expect(table.rows.allSatisfy { $0.count == table.columns.names.count }, "\(bytes)")
         }
     }

@@ -30,6 +30,7 @@ enum Samples {
         map.topology.distances = [CityDistance(from: "city-1", to: "city-2", milliseconds: 15)]
         map.give(ReplicaID(node: NodeID(4), incarnation: Incarnation(6)))
         map.leaving = [NodeID(2)]
+        (map.requiredVersion, map.activeVersion) = (.first, .first)
         return map
     }()
     static let edits: [MapEdit] = [
@@ -44,9 +45,14 @@ enum Samples {
         (leader.voters, leader.others) = ([replica], [ReplicaID(node: NodeID(5), incarnation: .first)])
         var report = NodeReport(replica: replica, mapNumber: 8, replicas: [ReplicaReport(shard: ShardID(1)), leader])
         (report.freeDiskBytes, report.freeMemoryBytes) = (16, 17)
+        report.highestVersion = .first
         return Census(map: map, reports: [report], dead: [NodeID(3)])
     }()
-    static let prepare = BootstrapRequest(.prepare, ClusterMap(topology, bootstrapID: 5), to: NodeID(2))
+    static let prepare = {
+        var map = ClusterMap(topology, bootstrapID: 5)
+        (map.requiredVersion, map.activeVersion) = (.first, .first)
+        return BootstrapRequest(.prepare, map, to: NodeID(2))
+    }()
     static let bank = Participant(
         id: ParticipantID(104), kind: .bank, status: .sendSuspended, currency: 156, netDebitCap: 1 << 50)
     static let permissions = [

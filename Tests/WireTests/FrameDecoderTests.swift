@@ -84,6 +84,8 @@ struct FrameDecoderTests {
             let error = writer.bytes.withUnsafeBytes { decoder.feed($0) { header, _ in types.append(header.type) } }
             #expect(error == nil && types == [type(of: message).frameType])
         }
-        #expect(hello.versionError?.contains("cluster version 1, and the other one version 9") == true)
+        #expect(
+            hello.versionError?.contains("cluster version \(ClusterVersion.highest), and the other one version 9")
+                == true)
     }
 }

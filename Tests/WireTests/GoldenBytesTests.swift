@@ -16,9 +16,25 @@ struct GoldenBytesTests {
         0x5BDB_7145, 0x2C0E_1E7E, 0xC804_A496, 0xA6E6_292C, 0x605E_33B1, 0x3158_0706, 0x189D_907D, 0x21DC_48E6,
     ]
 
+    /// Some messages say which version their sender's program knows.
+    private func fromFirstRelease(_ message: any ClientMessage) -> any ClientMessage {
+        switch message {
+        case var hello as Hello:
+            hello.maximumVersion = 1
+            return hello
+        case var reply as RecoveryReply:
+            reply.highestVersion = .first
+            return reply
+        case var reply as BootstrapReply:
+            reply.highestVersion = .first
+            return reply
+        default: return message
+        }
+    }
+
     @Test("each message has the bytes of cluster version 1")
     func messages() {
-        let messages = Samples.all
+        let messages = Samples.all.map(fromFirstRelease)
         #expect(messages.count == Self.checksums.count)
         for (message, checksum) in zip(messages, Self.checksums) {
             #expect(Slab(ClientMessageTests.body(message)).checksum == checksum, "\(message)")

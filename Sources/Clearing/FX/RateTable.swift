@@ -40,7 +40,11 @@ package struct RateTable: Sendable {
         }
         if table.mayBeCut, let last = table.rows.last?.last { throw last.error("end this line: it may be cut") }
         for row in table.rows {
-            if ["confirm", "void"].contains(where: row[3].text.spells) { try rule(row) } else { try add(row, table.columns) }
+            if ["confirm", "void"].contains(where: row[3].text.spells) {
+                try rule(row)
+            } else {
+                try add(row, table.columns)
+            }
         }
     }
 
@@ -66,7 +70,9 @@ package struct RateTable: Sendable {
         guard let time = WallTime(utc: row[0].text) else { throw row[0].error("give \(WallTime.form)") }
         let pair = row[1...2].map { CurrencyCode(text: $0.text)?.number ?? 0 }
         let named = WallTime(utc: row[4].text)
-        guard let named, var history = histories[pair], let index = history.lastIndex(where: { $0.rate.validFrom == named }) else {
+        guard let named, var history = histories[pair],
+            let index = history.lastIndex(where: { $0.rate.validFrom == named })
+        else {
             throw row[4].error("give the validFrom of an earlier rate of this pair")
         }
         let isVoid = row[3].text.spells("void")
@@ -90,7 +96,9 @@ package struct RateTable: Sendable {
     mutating func void(by bytes: [UInt8]) {
         var errors: [FileError] = []
         let taken = lines
-        for row in CSVTable(utf8: (try? TextEncoding.utf8(bytes)) ?? bytes, known: Self.columns, comments: .all, errors: &errors).rows
+        for row in CSVTable(
+            utf8: (try? TextEncoding.utf8(bytes)) ?? bytes, known: Self.columns, comments: .all, errors: &errors
+        ).rows
         where row.count > 4 && row[3].text.spells("void") {
             try? rule(row)
         }
@@ -222,7 +230,9 @@ extension WallTime {
 
     /// Also reads `2026-11-23 09:00:00+00:00`, as pandas and databases write it. A time without its zone is ambiguous.
     package init?(utc text: String) {
-        guard let (_, date, hour, minute, second) = text.wholeMatch(of: #/(.+)[Tt ](\d\d?):(\d\d):(\d\d)(?:[Zz]|\+00(?::00)?)/#)?.output,
+        guard
+            let (_, date, hour, minute, second) = text.wholeMatch(
+                of: #/(.+)[Tt ](\d\d?):(\d\d):(\d\d)(?:[Zz]|\+00(?::00)?)/#)?.output,
             let day = BusinessDay(text: date), let hour = Int(hour), let minute = Int(minute), let second = Int(second),
             hour < 24, minute < 60, second < 60
         else { return nil }

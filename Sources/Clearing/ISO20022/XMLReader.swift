@@ -27,7 +27,8 @@ extension XMLElement {
         let declared = declaredEncoding(in: bytes)
         do throws(FileError) {
             let text = try TextEncoding.utf8(bytes, stated: charset ?? declared, hint: #"<?xml … encoding="GB18030"?>"#)
-            guard let charset, let declared, !charset.spells(declared), try TextEncoding.utf8(bytes, stated: declared) != text
+            guard let charset, let declared, !charset.spells(declared),
+                try TextEncoding.utf8(bytes, stated: declared) != text
             else { return text }
             throw FileError(line: 1, reason: "the declaration and the charset state different encodings")
         } catch {
@@ -38,7 +39,9 @@ extension XMLElement {
     /// .NET declares UTF-16 in a string, whatever is sent. A declaration that can be read as ASCII is not in UTF-16.
     private static func declaredEncoding(in bytes: [UInt8]) -> String? {
         guard bytes.starts(with: "<?xml".utf8) else { return nil }
-        let words = bytes.prefix(256).prefix { $0 != UInt8(ascii: ">") }.split { $0 <= 0x20 || "=\"'".utf8.contains($0) }
+        let words = bytes.prefix(256).prefix { $0 != UInt8(ascii: ">") }.split {
+            $0 <= 0x20 || "=\"'".utf8.contains($0)
+        }
         let name = words.drop { !$0.elementsEqual("encoding".utf8) }.dropFirst().first
         return name.map { String(decoding: $0, as: UTF8.self) }.flatMap { $0.spells("UTF-16") ? nil : $0 }
     }
@@ -106,7 +109,8 @@ private final class XMLReader {
     /// libxml2's own messages quote the document.
     private static func cause(of code: Int32) -> String {
         switch xmlParserErrors(UInt32(clamping: code)) {
-        case XML_ERR_NAME_REQUIRED, XML_ERR_ENTITYREF_SEMICOL_MISSING, XML_ERR_UNDECLARED_ENTITY, XML_ERR_LT_IN_ATTRIBUTE,
+        case XML_ERR_NAME_REQUIRED, XML_ERR_ENTITYREF_SEMICOL_MISSING, XML_ERR_UNDECLARED_ENTITY,
+            XML_ERR_LT_IN_ATTRIBUTE,
             XML_ERR_GT_REQUIRED, XML_ERR_ATTRIBUTE_WITHOUT_VALUE:
             "a text has a bare & or <, or a tag is broken. In a text, write &amp; and &lt;"
         case XML_ERR_TAG_NAME_MISMATCH: "an end tag does not fit its start tag"

@@ -241,6 +241,7 @@ private struct OwnLineReader {
 
     private mutating func report(_ lines: CSVLines, _ column: Int, _ reason: String) {
         errors.add(
-            FileError(line: lines.number, field: header.names[column], reason: "'\(lines.text(column).excerpt)' \(reason)"))
+            FileError(
+                line: lines.number, field: header.names[column], reason: "'\(lines.text(column).excerpt)' \(reason)"))
     }
 }

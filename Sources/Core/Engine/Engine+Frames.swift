@@ -57,6 +57,14 @@ extension Engine {
         links.connections[id].map { $0.decoder.pendingBytes + $0.output.byteCount } ?? 0
     }
 
+    /// The process uses these revocation lists from now on.
+    package func use(_ revocations: RevocationLists) {
+        guard revocations != context.revocations else { return }
+        context.revocations = revocations
+        for peer in links.peers { peer.hasRevocations = false }
+        links.spreadRevocations()
+    }
+
     /// Ends a connection whose certificate is not trusted any more.
     package func distrust(_ id: ConnectionID, why: String) {
         guard let connection = links.connections[id] else { return }

@@ -8,7 +8,9 @@ extension Call {
 
     /// The encoding that the header `Content-Type` states.
     var charset: String? {
-        guard request.head.headers.first(name: "Content-Type")?.utf8.contains(UInt8(ascii: ";")) == true else { return nil }
+        guard request.head.headers.first(name: "Content-Type")?.utf8.contains(UInt8(ascii: ";")) == true else {
+            return nil
+        }
         let parameters = contentType.filter { !" \t\"".contains($0) }.split(separator: ";")
         return parameters.first { $0.hasPrefix("charset=") }.map { String($0.trimmingPrefix("charset=")) }
     }
@@ -24,7 +26,8 @@ extension Call {
         let bytes = Array(buffer: request.body)
         let isOneLine = !bytes.contains(0x0A) && !bytes.contains(0x0D)
         if contentType.hasPrefix("multipart/") || isOneLine && contentType == "application/x-www-form-urlencoded" {
-            let detail = "send the file as it is: curl's -d drops its line ends, and -F wraps it. Use --data-binary @FILE"
+            let detail =
+                "send the file as it is: curl's -d drops its line ends, and -F wraps it. Use --data-binary @FILE"
             throw Problem(.invalid, detail)
         }
         do {

@@ -34,7 +34,9 @@ enum YAMLSize {
             case YAML_SCALAR_EVENT: values += 1
             case YAML_ALIAS_EVENT: values += sizes[String(cString: event.data.alias.anchor)] ?? 1
             case YAML_SEQUENCE_START_EVENT, YAML_MAPPING_START_EVENT:
-                let anchor = event.type == YAML_MAPPING_START_EVENT ? event.data.mapping_start.anchor : event.data.sequence_start.anchor
+                let anchor =
+                    event.type == YAML_MAPPING_START_EVENT
+                    ? event.data.mapping_start.anchor : event.data.sequence_start.anchor
                 open.append((anchor.map { String(cString: $0) }, values))
                 values += 1
             case YAML_SEQUENCE_END_EVENT, YAML_MAPPING_END_EVENT:

@@ -70,7 +70,7 @@ package enum Trap: String, CaseIterable, Codable, Sendable {
         case .emptyPage: "an empty page"
         case .failedAuthorisationPolls: "polls for authorisations fail"
         case .failedAnswers: "answers do not arrive"
-        case .vanishedRequest: "an answer gets 404"
+        case .vanishedRequest: "an answer meets a cancellation"
         case .failedApproval: "an approved credit fails"
         case .sameReference: "a reference again, on the next day"
         }

@@ -102,9 +102,12 @@ package struct CSVLines {
         for _ in 0..<20 where !known.isEmpty {
             let start = probe
             guard probe.advance() else { return }
-            if probe.error == nil, CSVHeader(probe.texts, known: known, separator: 0).names.count(where: known.contains) > 1 {
+            if probe.error == nil,
+                CSVHeader(probe.texts, known: known, separator: 0).names.count(where: known.contains) > 1
+            {
                 guard let firstRow else { return self = start }
-                throw FileError(line: firstRow, reason: "this line is above the header in line \(probe.number): remove it")
+                throw FileError(
+                    line: firstRow, reason: "this line is above the header in line \(probe.number): remove it")
             }
             if probe.error != nil || probe.filledFields > 1 { firstRow = firstRow ?? probe.number }
             probe.separator = separator

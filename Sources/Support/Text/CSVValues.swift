@@ -15,7 +15,11 @@ extension BusinessDay {
     /// Reads `20270108`, `2027-01-08` or `2027/1/8`. With the year last, day and month could be swapped.
     package init?(text: some StringProtocol) {
         let parts = text.split { "-/.".contains($0) }.map { Int($0) ?? 0 }
-        if parts.count == 3 { self.init(year: parts[0], month: parts[1], day: parts[2]) } else { self.init(compactText: text) }
+        if parts.count == 3 {
+            self.init(year: parts[0], month: parts[1], day: parts[2])
+        } else {
+            self.init(compactText: text)
+        }
     }
 }
 
@@ -34,14 +38,18 @@ extension String {
         let others = String(decoding: utf8.filter { !(0x30...0x39).contains($0) }, as: UTF8.self).uppercased()
         let remedy = "check it, and put ' in front if it is right"
         // A spreadsheet keeps 15 digits of a number.
-        if ["E+", ".E+", ",E+"].contains(others) || isDigits && utf8.count > 15 && dropFirst(15).allSatisfy({ $0 == "0" }) {
+        if ["E+", ".E+", ",E+"].contains(others)
+            || isDigits && utf8.count > 15 && dropFirst(15).allSatisfy({ $0 == "0" })
+        {
             return "a spreadsheet may have lost digits of this number: \(remedy)"
         }
         if [".", ","].contains(others), first?.isNumber == true, [".0", ",0", ".00", ",00"].contains(where: hasSuffix) {
             return "a spreadsheet or pandas has given this number decimals: \(remedy)"
         }
         let isErrorValue = first == "#" && "!?#".contains(last!) || hasPrefix("Err:")
-        if isErrorValue || Self.placeholders.contains(lowercased()) { return "this is the mark of an error or of a missing value: \(remedy)" }
+        if isErrorValue || Self.placeholders.contains(lowercased()) {
+            return "this is the mark of an error or of a missing value: \(remedy)"
+        }
         return hasPrefix("=\"") ? "this is a spreadsheet's formula: write the text alone, with ' in front" : nil
     }
 }

@@ -40,7 +40,8 @@ package struct CSVWriter: Sendable {
         guard let first = text.first, "=+-@\t\r".utf8.contains(first) else { return false }
         guard first == UInt8(ascii: "-"), text.count > 1 else { return true }
         return !text.dropFirst().allSatisfy("0123456789.".utf8.contains)
-            && !(text.allSatisfy("0123456789.e+-".utf8.contains) && Double(String(decoding: text, as: UTF8.self)) != nil)
+            && !(text.allSatisfy("0123456789.e+-".utf8.contains)
+                && Double(String(decoding: text, as: UTF8.self)) != nil)
     }
 }
 
@@ -62,7 +63,9 @@ package struct CSVFormulaFilter {
                 continue
             }
             let start = field.first == quote ? 1 : 0
-            if CSVWriter.isFormula(field.dropFirst(start).dropLast(start)) { field.insert(UInt8(ascii: "'"), at: start) }
+            if CSVWriter.isFormula(field.dropFirst(start).dropLast(start)) {
+                field.insert(UInt8(ascii: "'"), at: start)
+            }
             output += field
             output.append(byte)
             field.removeAll(keepingCapacity: true)

@@ -22,7 +22,8 @@ package enum TextEncoding {
     /// - Parameters:
     ///   - stated: a name that iconv knows. A byte order mark overrides it.
     ///   - hint: how the user states an encoding, as in `--encoding GB18030`; `nil` = there is no way.
-    package static func utf8(_ bytes: [UInt8], stated: String? = nil, hint: String? = nil) throws(FileError) -> [UInt8] {
+    package static func utf8(_ bytes: [UInt8], stated: String? = nil, hint: String? = nil) throws(FileError) -> [UInt8]
+    {
         if let format = binaryFormats.first(where: { bytes.starts(with: $0.start) }) {
             throw FileError(line: 1, reason: "the file is \(format.name): save it as text (in Excel as 'CSV UTF-8')")
         }

@@ -20,9 +20,9 @@ final class EngineBridge: SecureConnectionDelegate {
     private let buffers = TLSBuffers()
     private var links: [ObjectIdentifier: (connection: SecureConnection, client: TestClient)] = [:]
 
-    init(_ topology: ClusterTopology, credentials: TLSCredentials, wall: WallTime) throws {
+    init(_ topology: ClusterTopology, credentials: TLSCredentials, wall: WallTime, version: ClusterVersion) throws {
         context = try TLSContext(role: .server, credentials: credentials)
-        cluster = EngineCluster(topology, wall: wall)
+        cluster = EngineCluster(topology, wall: wall, version: version)
         try cluster.require(cluster.allGroupsAreLed)
     }
 

@@ -71,7 +71,10 @@ final class TestNetwork: Sendable {
     /// Call `end` afterwards.
     ///
     /// - Parameter minute: when the clock starts, in minutes after the midnight of the business day.
-    init(shards: Int = 2, minute: UInt64 = 12 * 60, retainedDays: Int = Limits.usualRetainedDays) throws {
+    init(
+        shards: Int = 2, minute: UInt64 = 12 * 60, retainedDays: Int = Limits.usualRetainedDays,
+        version: ClusterVersion = .highest
+    ) throws {
         TLSContext.keepLibraryAtExit()
         try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: false)
         store = try TestStore(folder: "\(folder)/messages")
@@ -91,7 +94,7 @@ final class TestNetwork: Sendable {
         let start = WallTime(topology.calendar.start(of: firstDay).rawValue + minute * 60_000_000)
         let node = try Self.credentials([.node(NodeID(1))], in: topology, by: authority)
         loop.submit { [topology] in
-            try NIOLoopBound(EngineBridge(topology, credentials: node, wall: start), eventLoop: loop)
+            try NIOLoopBound(EngineBridge(topology, credentials: node, wall: start, version: version), eventLoop: loop)
         }.cascade(to: promise)
         bridge = try promise.futureResult.wait()
         ledger = try Self.client([.operator("test")], in: topology, by: authority)

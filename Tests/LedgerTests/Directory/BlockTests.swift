@@ -78,7 +78,12 @@ struct BlockTests {
 
     @Test func aPaymentThatCannotBePaidRevealsNoBlock() {
         directory.apply([
-            [.permission(Permission(instructing: ParticipantID(3), debtors: .one(ParticipantID(1)), maximumAmount: 50, floorLimit: 20, reservedCap: 30))]
+            [
+                .permission(
+                    Permission(
+                        instructing: ParticipantID(3), debtors: .one(ParticipantID(1)), maximumAmount: 50,
+                        floorLimit: 20, reservedCap: 30))
+            ]
         ])
         set(block(2, 7))
         func probe(_ amount: UInt64, by instructing: UInt32 = 1) -> Instruction {

@@ -11,7 +11,9 @@ struct RuleOptions: ParsableArguments {
 
     func rules(of archive: Archive) throws -> [Rule] {
         let all = try archive.rules()
-        for name in try archive.unusedRuleFiles() { Terminal.note("rules/\(name) is not used: a rule's name ends with .sql") }
+        for name in try archive.unusedRuleFiles() {
+            Terminal.note("rules/\(name) is not used: a rule's name ends with .sql")
+        }
         if let unknown = rule.first(where: { !all.map(\.name).contains($0) }) {
             throw Failure.usage("--rule '\(unknown)': give one of \(all.map(\.name).joined(separator: ", "))")
         }

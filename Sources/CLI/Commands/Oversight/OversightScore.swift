@@ -51,7 +51,9 @@ struct OversightReplay: AsyncParsableCommand {
         guard let currency = CurrencyCode(number: number) else {
             throw Failure(.notAllowed, "participant \(sender) has no currency of ISO 4217: use a generated cluster")
         }
-        let replay = try readFile(file, input.read(file, limit: .payments)) { try Replay($0, banks: banks, currency: currency, first: first) }
+        let replay = try readFile(file, input.read(file, limit: .payments)) {
+            try Replay($0, banks: banks, currency: currency, first: first)
+        }
         try OutputFile.write(replay.key.text, to: key)
         let counts = try await replay.send(with: client)
         let rows = counts.sorted { ($1.value, $0.key) < ($0.value, $1.key) }.map { [$0.key, $0.value.grouped] }

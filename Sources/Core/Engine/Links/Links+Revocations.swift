@@ -19,13 +19,3 @@ extension NodeContext {
     /// Under version 1, each process has only the lists in its own file.
     var sharedRevocations: RevocationLists { map.activeVersion >= .second ? revocations : .blank }
 }
-
-extension Engine {
-    /// The process uses these revocation lists from now on.
-    package func use(_ revocations: RevocationLists) {
-        guard revocations != context.revocations else { return }
-        context.revocations = revocations
-        for peer in links.peers { peer.hasRevocations = false }
-        links.spreadRevocations()
-    }
-}

@@ -39,7 +39,8 @@ extension ClusterStatus {
         if let days = workspace.certificates.gatewayServerDaysLeft, days < 30 {
             let end = days < 0 ? "has expired" : "expires in \(days.counted("day"))"
             states += [
-                ["certificate", "that of the gateways \(end):"], ["", "suanpan admin certificates renew gateway-server"],
+                ["certificate", "that of the gateways \(end):"],
+                ["", "suanpan admin certificates renew gateway-server"],
             ]
         }
         if let cpuLimit {

@@ -11,7 +11,9 @@ package enum BlockFile {
         let table = CSVTable(
             utf8: utf8, known: ["participant", "accountToken", "accountNumber", "scope"], comments: .unlessRow,
             errors: &errors)
-        guard errors.isEmpty || !table.header.isEmpty else { throw DirectoryFile.ImportError(file: file, errors: errors) }
+        guard errors.isEmpty || !table.header.isEmpty else {
+            throw DirectoryFile.ImportError(file: file, errors: errors)
+        }
         let hasNumbers = table.columns["accountNumber"] != nil
         // A number can look like a token, and a mix-up would block nobody. So no column is called `account`.
         guard table.columns["participant"] != nil, hasNumbers != (table.columns["accountToken"] != nil) else {

@@ -54,7 +54,8 @@ struct RowReader {
         guard let text = isRequired ? required(column) : field(column)?.text else { return nil }
         if column == minorUnits {
             guard text.contains(".") else { return number(column, in: range) }
-            return wrong(column, "'\(text.excerpt)' is not a whole number: give minor units, or name the column \(decimal)")
+            return wrong(
+                column, "'\(text.excerpt)' is not a whole number: give minor units, or name the column \(decimal)")
         }
         // The currency's own field has an error then.
         guard let currency else { return nil }
@@ -68,7 +69,9 @@ struct RowReader {
     private mutating func readCurrency() {
         guard let text = required("currency") else { return }
         currency = CurrencyCode(text: text)
-        if currency == nil { report("currency", "'\(text.excerpt)' is not a currency: write its ISO 4217 code, as in CNY") }
+        if currency == nil {
+            report("currency", "'\(text.excerpt)' is not a currency: write its ISO 4217 code, as in CNY")
+        }
     }
 
     private mutating func participantID(_ name: String) -> ParticipantID? {

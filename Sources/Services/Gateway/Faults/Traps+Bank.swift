@@ -69,7 +69,6 @@ extension Traps {
         }
         guard next(for: .answer) != nil, seenAnswers.insert(answer.id).inserted, !isPolling else { return nil }
         await takeTurn { await self.setTrap(for: answer, to: asked, in: request) }
-        if request.effects[answer.id] == .problem(404) { return .failure(.noSuchRequest) }
         let unknown = PaymentView(answer, nil, message: asked.message, id: asked.id)
         return request.effects[answer.id]?.result(unknown: unknown)
     }
@@ -86,11 +85,7 @@ extension Traps {
         request.hasSetTrap = trap != .failedApproval || answer.act == .accept
         switch trap {
         case .failedAnswers: request.effects[answer.id] = Self.failedAnswers[hits[trap, default: 0]]
-        case .vanishedRequest:
-            // The creditor may not see a payment that its sender has made void.
-            guard await owner.perform(trap, with: .queryOrVoid(answer.id)) else { return }
-            request.gateway.authorisations.open.remove([answer])
-            request.effects[answer.id] = .problem(404)
+        case .vanishedRequest: guard await owner.perform(trap, with: .queryOrVoid(answer.id)) else { return }
         default: guard answer.act == .accept, await owner.perform(trap, with: asked.record.cancelling) else { return }
         }
         hit(trap, answer.id, in: request)
