@@ -1,9 +1,9 @@
 import SuanpanClearingModel
+import SuanpanClient
 import SuanpanCommandSupport
 import SuanpanConfiguration
 import SuanpanFiles
 import SuanpanTLS
-import SuanpanText
 
 /// The certificates of the gateways, and the files of their callers.
 ///
