@@ -93,7 +93,7 @@ struct ReadingTests {
             let text = "<!DOCTYPE Document\(subset)>" + pacs008().replacing("Invoice", with: "&e30;")
             #expect(refusal(text.utf8)?.detail == "a DOCTYPE is not allowed")
             for encoding in [String.Encoding.utf16, .utf16BigEndian, .utf16LittleEndian, .utf32] {
-                let detail = try #require(refusal(try #require(text.data(using: encoding)))?.detail)
+                let detail = refusal(try #require(text.data(using: encoding)))?.detail ?? ""
                 #expect(detail == "a DOCTYPE is not allowed" || detail.contains("it has zero bytes"))
             }
         }

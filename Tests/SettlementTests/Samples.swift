@@ -1,5 +1,6 @@
 import SuanpanClearingModel
 import SuanpanSettlement
+import SuanpanText
 import SuanpanWire
 
 let testCluster = ClusterID(high: 0x0123_4567_89AB_CDEF, low: 0x0011_2233_4455_6677)
@@ -65,3 +66,5 @@ extension OwnPayments {
         }
     }
 }
+
+let yuan = CurrencyCode(number: 156)!
