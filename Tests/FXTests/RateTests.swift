@@ -120,7 +120,7 @@ import Testing
         arguments: [
             ("100,800", "0,800", "numerator"), ("100,800", "100,0", "denominator"),
             ("100,800", "1,7.75", "denominator"),
-            (",300,", ",10001,", "feeBasisPoints"), ("200.00", "200", "freeUpTo"), ("CNY", "EUR", "to"),
+            (",300,", ",10001,", "feeBasisPoints"), ("200.00", "200.001", "freeUpTo"), ("CNY", "EUR", "to"),
             ("EUR", "XXX", "from"), ("T10", "T24", "validFrom"), ("00Z", "00+08:00", "validFrom"), ("T10", "T09", nil),
         ] as [(String, String, String?)])
     func aWrongFieldIsNamedWithItsLine(old: String, new: String, field: String?) {

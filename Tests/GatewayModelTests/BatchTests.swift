@@ -59,7 +59,7 @@ struct BatchTests {
         #expect(try batch(row).review([:], open: today...today).mistakes.map(\.line) == [2])
         #expect(try review(row + ",", after: row + ",", decision(.accepted)).mistakes.isEmpty)
         let meant = try batch(row.replacing(/,(1001\.0|#N\/A|nan|87654321\.0)/) { ",'\($0.1)" })
-        #expect(try meant.review([:], open: today...today).mistakes.isEmpty)
+        #expect(meant.review([:], open: today...today).mistakes.isEmpty)
         #expect(try meant.rows[0].submission.record == batch(row).rows[0].submission.record)
         let again = try read(meant.file(of: views(meant, [.accepted])))
         #expect(again.review([:], open: today...today).mistakes.isEmpty)

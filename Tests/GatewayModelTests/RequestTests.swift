@@ -204,7 +204,7 @@ struct RequestTests {
         #expect(throws: JSONError.self) { try JSON.decode([String: Int].self, from: trap.utf8) }
         for text in [
             #"{"a":1,"a":2}"#, #"{"a":1,"\u0061":2}"#, #"{"b":{"a":1,"a":null}}"#, #"{"a":1,}"#, #"{"a":1e999}"#,
-            #"{"a":01}"#, #"{"a":"\ud800"}"#, "{\"a\":1\0}", "{\0}\0", "\u{FEFF}{}", "{}{}",
+            #"{"a":01}"#, #"{"a":"\ud800"}"#, "{\"a\":1\0}", "{\0}\0", "{}\u{FEFF}", "{}{}",
             String(repeating: "[", count: 9_000),
         ] {
             let problem = #expect(throws: Problem.self) { try Message(json: text.utf8) }

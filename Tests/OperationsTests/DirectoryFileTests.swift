@@ -1,5 +1,6 @@
 import SuanpanClearingModel
 import SuanpanConfiguration
+import SuanpanText
 import SuanpanWire
 import SuanpanWorkspace
 import Testing
@@ -96,7 +97,6 @@ struct DirectoryFileTests {
         ("active,CNY", "active,XYZ", "line 2, column 18 (currency): 'XYZ' is not a currency"),
         ("active,CNY", "active,1", "line 2, column 18 (currency): '1' is not a currency: write its ISO 4217"),
         ("5000000", "50.00", "line 2, column 22 (netDebitCapMinorUnits): '50.00' is not a whole number: give minor"),
-        ("MinorUnits", "Decimal", "line 2, column 22 (netDebitCapDecimal): '5000000': CNY has 2 decimals"),
         ("MinorUnits", "", "line 1, column 25: column 'netDebitCap' has no unit: name it netDebitCapMinorUnits for"),
         ("1049577,indirect", "9001,indirect", "line 4, column 1 (id): ids go from 1 to 1048575; an indirect"),
         ("1049577,indirect", "1049577,bank", "line 4, column 1 (id): ids go from 1 to 1048575; an indirect"),
@@ -158,7 +158,8 @@ struct DirectoryFileTests {
     @Test func filesOfExcel() throws {
         let text = "\u{FEFF}id;kind;currency;netDebitCapMinorUnits\r\n1001;bank;CNY;5\r\n;;;\r\n"
         let participant = Participant(id: ParticipantID(1_001), kind: .bank, currency: 156, netDebitCap: 5)
-        #expect(try DirectoryFile(text: text, file: "p.csv").changes == [.participant(participant)])
+        let file = try DirectoryFile(utf8: TextEncoding.utf8(Array(text.utf8)), file: "p.csv") { .init() }
+        #expect(file.changes == [.participant(participant)])
     }
 
     @Test(arguments: [

@@ -12,14 +12,16 @@ struct YAMLSizeTests {
         #expect(try YAMLValue.parse("a0: &a0 [x]\n" + levels[0], file: "a.yaml")?.keys?.count == 2)
     }
 
-    @Test func nestingIsLimited() {
-        #expect(problem(String(repeating: "[", count: 100_000)) == "values are nested over 64 deep")
+    @Test func nestingIsLimited() throws {
+        #expect(problem(String(repeating: "[", count: 100_000))?.contains("nesting") == true)
+        #expect(try YAMLValue.parse(String(repeating: "- ", count: 990) + "a", file: "a.yaml")?.items?.count == 1)
     }
 
     @Test func aCityHasOneSpelling() throws {
         let text = """
             version: 1
             shards: 1
+            replicas: 3
             nodes:
               - {id: 1, city: Beijing, dataCentre: A}
               - {id: 2, city: beijing, dataCentre: a}

@@ -36,6 +36,15 @@ expect() {
     echo "passed: ${*:4}"
 }
 
+# Usage: await COMMAND... Repeats the command until it succeeds.
+await() {
+    local deadline=$((SECONDS + 60))
+    until "$@" >/dev/null; do
+        ((SECONDS < deadline)) || fail "'$*' does not succeed"
+        sleep 0.1
+    done
+}
+
 # Usage: back_up PROGRAM DIRECTORY. Returns when the backup is current.
 back_up() {
     "$1" backup "$2" >"$2.log" 2>&1 &
@@ -69,14 +78,18 @@ pay() {
 
 # Pays one fen after the other until the file `stop` exists, and notes each outcome.
 keep_paying() {
-    local number=0
-    until [ -e "$work/stop" ]; do pay "flow-$((++number))" 1 | jq -r .outcome; done >"$work/outcomes"
+    local number
+    for ((number = 1; ; number++)); do
+        [ ! -e "$work/stop" ] || break
+        pay "flow-$number" 1 | jq -r .outcome
+    done >"$work/outcomes"
 }
 
 # Prints the type and the reference of all events of bank 18.
 events() {
     local page cursor=''
-    while page=$(call 18 "/v1/events?wait=1${cursor:+&after=$cursor}") && [ "$(jq '.events | length' <<<"$page")" != 0 ]; do
+    while page=$(call 18 "/v1/events?wait=1${cursor:+&after=$cursor}"); do
+        [ "$(jq '.events | length' <<<"$page")" != 0 ] || break
         jq -r '.events[] | "\(.type) \(.payment.id | split("-")[3:] | join("-"))"' <<<"$page"
         cursor=$(jq -r .next <<<"$page")
     done
@@ -117,7 +130,7 @@ export SUANPAN_DIR=$work/cluster
 trap 'touch "$work/stop"; kill $(jobs -p) 2>/dev/null || true; "$new" cluster down >/dev/null 2>&1 || true' EXIT
 gateway=$("$old" cluster up --detach --shards 2 --participants 50 --json | jq -r '.gateways[0].address')
 "$old" gateway add 18 --no-stand-in >/dev/null
-until [ "$(call 18 /v1/caller --output /dev/null --write-out '%{http_code}')" = 200 ]; do sleep 0.1; done
+await call 18 /v1/events --fail
 day=$(call 3001 /v1/caller | jq -r .day)
 back_up "$old" "$work/before"
 cp -r "$work/before" "$work/across"
@@ -140,7 +153,7 @@ expect 0 restarted "$old" cluster restart 1,2,3 --program "$old"
 kill_leader "$old"
 expect 0 restarted "$old" cluster restart 1,2,3 --program "$new"
 expect 0 "ready for 2: suanpan admin upgrade until the upgrade, refunds pass" "$new" cluster status --wait 60s
-expect 0 '' "$old" oversight block add 18 --account 9
+expect 0 '' "$old" oversight block add 18 --account 9 --scope receiving
 blocked=(call 3001 "/v1/payments/3001-3001-$day-REFERENCE" --request PUT --data
     '{"amount": "999999999999", "currency": "CNY", "creditor": {"participant": 18, "account": "9"}}')
 expect 0 blockedByAuthority "${blocked[@]/REFERENCE/before}"
@@ -150,8 +163,8 @@ kill_leader "$old"
 expect 0 insufficientFunds "${blocked[@]/REFERENCE/after}"
 cancel told
 # Institution 1 cancels a debit that bank 18 was to authorise.
-"$old" pay --id "18-1-$day-77" --creditor 2 --amount 5.00 --agreement 1 --authorise --timeout 60s >/dev/null 2>&1 &
-until grep -q "18-1-$day-77" "$work/lines"; do sleep 0.1; done
+"$old" pay --id "18-1-$day-77" --creditor 2 --amount 5.00 --authorise --response-timeout 60s >/dev/null 2>&1 &
+await grep "18-1-$day-77" "$work/lines"
 expect 1 voided "$old" payment void "18-1-$day-77"
 expect 0 accepted pay last 1
 
@@ -159,7 +172,7 @@ touch "$work/stop"
 wait $payer
 kill -INT $load
 wait $load || [ $? = 130 ] || fail "the old load has failed: $(cat "$work/load.log")"
-[ "$(sort -u "$work/outcomes")" = accepted ] || fail "the old gateway has not paid all: $(sort "$work/outcomes" | uniq -c)"
+[ "$(sort -u "$work/outcomes")" = accepted ] || fail "the old gateway has not paid all: see $work/outcomes"
 events >"$work/events"
 [ "$(grep -c '^credit flow-' "$work/events")" = "$(wc -l <"$work/outcomes")" ] || fail "bank 18 lacks credits"
 expect 0 'rejection told rejection 77 credit last' grep -E '^(rejection (told|untold|77)|credit last)$' "$work/events"

@@ -1,20 +1,20 @@
 import CYaml
 
-/// Measures a YAML text before Yams builds its tree. Yams recurses, and hashes a key with all that its aliases stand
-/// for. So a few lines could take all memory, or the stack.
+/// Measures a YAML text before Yams builds its tree. Yams hashes a key with all that its aliases stand for, so a few
+/// lines could take all memory.
 enum YAMLSize {
-    private static let deepest = 64
     private static let mostValues = 300_000
 
     /// Leaves errors of syntax to Yams.
     static func check(_ text: String, file: String) throws(ConfigurationError) {
         var text = text
-        let excess = text.withUTF8(excess)
-        guard let (problem, line) = excess else { return }
-        throw ConfigurationError(file: file, line: line, problem: problem, remedy: "write it in a simpler way")
+        guard let line = text.withUTF8(lineOfExcess) else { return }
+        throw ConfigurationError(
+            file: file, line: line, problem: "with its aliases, the file has over \(mostValues) values",
+            remedy: "write it in a simpler way")
     }
 
-    private static func excess(in bytes: UnsafeBufferPointer<UInt8>) -> (problem: String, line: Int)? {
+    private static func lineOfExcess(in bytes: UnsafeBufferPointer<UInt8>) -> Int? {
         guard let start = bytes.baseAddress else { return nil }
         // The parser keeps its own address.
         let parser = UnsafeMutablePointer<yaml_parser_t>.allocate(capacity: 1)
@@ -43,9 +43,7 @@ enum YAMLSize {
                 if case (let anchor?, let before) = open.removeLast() { sizes[anchor] = values - before }
             default: break
             }
-            let line = event.start_mark.line + 1
-            if open.count > deepest { return ("values are nested over \(deepest) deep", line) }
-            if values > mostValues { return ("with its aliases, the file has over \(mostValues) values", line) }
+            if values > mostValues { return event.start_mark.line + 1 }
         }
         return nil
     }

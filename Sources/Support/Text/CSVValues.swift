@@ -30,7 +30,7 @@ extension StringProtocol {
 
 extension String {
     /// What spreadsheets, pandas, R and databases write for a value that is missing.
-    private static let placeholders: Set = ["nan", "na", "n/a", "#n/a", "<na>", "null", "none", "\\n", "true", "false"]
+    private static let placeholders: Set = ["nan", "na", "n/a", "#n/a", "<na>", "null", "none", "\\n"]
 
     /// Why this cell is no longer the account or reference that somebody has typed; `nil` = it may be. The reason does
     /// not quote it. An apostrophe in front says that the text is meant.
