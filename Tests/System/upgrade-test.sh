@@ -127,7 +127,7 @@ END
 "$new" chaos run "$work/upgrade.yaml" --out "$work/run" --unlimited --allow-commands
 
 export SUANPAN_DIR=$work/cluster
-trap 'touch "$work/stop"; kill $(jobs -p) 2>/dev/null || true; "$new" cluster down >/dev/null 2>&1 || true' EXIT
+trap 'kill $(jobs -p) 2>/dev/null || true; "$new" cluster down >/dev/null 2>&1 || true' EXIT
 gateway=$("$old" cluster up --detach --shards 2 --participants 50 --json | jq -r '.gateways[0].address')
 "$old" gateway add 18 --no-stand-in >/dev/null
 await call 18 /v1/events --fail
