@@ -236,7 +236,8 @@ let tests: [Target] = [
     test(
         "WorkloadTests", imports: "ClearingModel", "ClientCore", "CommandSupport", "Faults", "SimulatedBanks",
         "SuanpanClient",
-        "TLS", "TestKit", "Text", "ToolTestKit", "Wire", "Workload", "Workspace", "Histogram", "NIOCore", "NIOPosix"),
+        "TLS", "TestKit", "Text", "ToolTestKit", "Wire", "Workload", "Workspace", "Histogram", "NIOCore",
+        "NIOEmbedded", "NIOPosix"),
 ]
 
 // MARK: - The package

@@ -1,5 +1,6 @@
 import Glibc
 import NIOCore
+import NIOEmbedded
 import NIOPosix
 import SuanpanClearingModel
 import SuanpanClient
@@ -168,6 +169,35 @@ struct SuanpanClientTests {
             // Work that is late comes within this time.
             usleep(20_000)
         }
+    }
+
+    @Test("timers that fire although they were cancelled leave one timer behind")
+    func oneTimer() throws {
+        let cluster = try LoopbackCluster()
+        let identity = ClientIdentity(credentials: try cluster.credentials([.participant(ParticipantID(1))]))
+        try cluster.stop()
+        let loop = EmbeddedEventLoop()
+        let owner = TickCounter()
+        var configuration = ClientConfiguration()
+        configuration.keepAllConnected = false
+        let driver = try ClientDriver(
+            loop: loop, topology: cluster.topology, identities: [identity], configuration: configuration, owner: owner)
+        driver.start()
+        for _ in 1...50 { driver.handleScheduledCallback(eventLoop: loop) }
+        owner.ticks = 0
+        // The shortest pause between two ticks.
+        loop.advanceTime(by: .microseconds(200))
+        #expect(owner.ticks == 1)
+        driver.close()
+        try loop.syncShutdownGracefully()
+    }
+
+    /// Wants ticks as often as possible, and counts them.
+    private final class TickCounter: ClientDriverOwner {
+        var ticks = 0
+        let tickInterval: MonotonicTime.Span? = MonotonicTime.Span(nanoseconds: 0)
+        func driver(_ driver: ClientDriver, ended output: ClientOutput) {}
+        func driverWillSend(_ driver: ClientDriver, now: MonotonicTime, isTick: Bool) { ticks += isTick ? 1 : 0 }
     }
 
     /// Wants nothing from its driver.

@@ -127,7 +127,8 @@ package final class ClientDriver: NIOScheduledCallbackHandler {
     private func tick() {
         guard !isClosed else { return }
         tickedAt = Clocks.monotonic()
-        nextTick = nil
+        // NIO fires a cancelled timer if it has already dequeued it. The timer that replaced it is then still set.
+        nextTick.take()?.timer.cancel()
         if !isPaused { core.tick(now: tickedAt, &out) }
         iterate(isTick: true)
     }

@@ -148,7 +148,7 @@ extension ClearingNode {
     }
 
     private func releaseGates() {
-        nextRelease = nil
+        nextRelease.take()?.timer.cancel()
         let now = clock.monotonic
         for (id, gate) in gates {
             let (received, sent) = gate.release(now: now)

@@ -136,7 +136,8 @@ package final class ClearingNode: NIOScheduledCallbackHandler {
     }
 
     package func handleScheduledCallback(eventLoop: some EventLoop) {
-        nextTick = nil
+        // NIO fires a cancelled timer if it has already dequeued it. The timer that replaced it is then still set.
+        nextTick.take()?.timer.cancel()
         tick()
     }
 
