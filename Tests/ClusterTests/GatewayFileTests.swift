@@ -26,6 +26,11 @@ extension RealProcesses {
         }
         #expect(try preview([0xD0, 0xBB, 0xCE, 0xB0], type: "text/csv; charset=\"GBK\"").contains("谢伟"))
         #expect(try preview([0xCE, 0xF7, 0xBA, 0xFE], type: "text/csv").contains("charset=GB18030"))
+        let json = Data(#"{"creditor": 3002, "amount": "1", "currency": "CNY", "text": "Café"}"#.utf8)
+        for type in ["application/json", "application/json; charset=ISO-8859-1"] {
+            let reply = try bank.call("PUT", "/v1/payments/\(bank.id("json"))", json, headers: ["Content-Type: \(type)"])
+            #expect(reply.json["outcome"] as? String == "accepted", "\(reply)")
+        }
         let oneLine = try bank.post("/v1/batches", "date,reference", type: "application/x-www-form-urlencoded")
         #expect(oneLine.status == 422 && oneLine.body.contains("--data-binary"))
 

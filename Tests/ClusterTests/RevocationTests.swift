@@ -39,6 +39,12 @@ extension RealProcesses {
         #expect(try cluster.position(of: 3001) == (0, 0))
 
         try cluster.down()
+        let fetched = URL(filePath: "\(machine)/gateway/fetched-revoked-gateway-1.pem")
+        let lists = try Data(contentsOf: fetched)
+        try lists.dropLast(20).write(to: fetched)
+        try cluster.launch([LocalCluster.binary(), "gateway", "--dir", machine, "--port", "0"]).wait()
+            .expect(78, "fetched-revoked-gateway-1.pem")
+        try lists.write(to: fetched)
         _ = try startGateway()
         #expect(try honest.get("/v1/events").status == 200 && thief.get("/v1/events").status == 0)
         try cluster.upAgain()

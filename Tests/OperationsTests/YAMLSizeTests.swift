@@ -12,6 +12,11 @@ struct YAMLSizeTests {
         #expect(try YAMLValue.parse("a0: &a0 [x]\n" + levels[0], file: "a.yaml")?.keys?.count == 2)
     }
 
+    @Test func aLongTextCountsInEachAlias() {
+        let text = "a: &a \(String(repeating: "x", count: 100_000))\n? [\(String(repeating: "*a, ", count: 1_000))]\n: 1"
+        #expect(problem(text)?.hasSuffix("over 300000 values") == true)
+    }
+
     @Test func nestingIsLimited() throws {
         #expect(problem(String(repeating: "[", count: 100_000))?.contains("nesting") == true)
         #expect(try YAMLValue.parse(String(repeating: "- ", count: 990) + "a", file: "a.yaml")?.items?.count == 1)

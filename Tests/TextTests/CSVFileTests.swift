@@ -112,7 +112,19 @@ struct CSVFileTests {
         #expect(read(text.utf8, comments: .all) == [["id", "memberId"]])
     }
 
+    @Test(arguments: ["#119,3002,\"Wang\" fraud,x", "#115,3002,7700001", "#1 Noodles, Ltd,7011,2,5"])
+    func aFaultyRowThatBeginsLikeACommentIsRefused(row: String) {
+        let lines = read("id,memberId,c,d\n#2027-01-08, Wang\n\(row)\n".utf8, comments: .unlessRow)
+        #expect(lines.count == 1 && lines[0].count == 1 && lines[0][0].hasPrefix("line 3"), "\(lines)")
+    }
+
+    @Test func anIndexColumnMayBeCalledLikeAComment() {
+        #expect(read("#,id,memberId\n1,7,a\n".utf8, comments: .unlessRow) == [["id", "memberId"], ["7", "a"]])
+    }
+
     @Test func linesAndFilesHaveLimits() {
+        let wide = (1...900).map { "c\($0)" }.joined(separator: ",") + String(repeating: "\n", count: 7_000)
+        #expect(read(wide.utf8) == [["line 1: such a file has at most 6,000,000 fields"]])
         let (commas, long) = (String(repeating: ",", count: 100_000), String(repeating: "x", count: 100_000))
         #expect(read("a,b\n\(commas)\n".utf8) == [["line 2, column 1001: a line has at most 1000 fields"]])
         #expect(read("a,b\n1,\(long)\n".utf8) == [["line 2, column 1: a line has at most 64 KiB"]])
@@ -125,10 +137,11 @@ struct CSVFileTests {
     @Test func spoiltIdentifiers() {
         let spoilt = [
             "87654321.0", "1,0", "12.00", "#N/A", "#REF!", "#NAME?", "#DIV/0!", "####", "Err:502", "nan", "NaN", "<NA>",
-            "NULL", "=\"0012\"", "6.2E+18", "1e+16", "6222020200112230000",
+            "NULL", "=\"0012\"", "6.2E+18", "1e+16", "6222020200112230000", "8.7654321E7", "87654322.000",
+            "87,654,323", "87,654,323.00", "NaT", "#NV",
         ]
         for text in spoilt { #expect(text.spoilage != nil && ("'" + text).spoilage == nil, "\(text)") }
-        for text in ["0012.345.670", "12.5", "#114", "DE89 3704", "6222020200112230001", "nancy", "1.0.0"] {
+        for text in ["0012.345.670", "12.5", "#114", "DE89 3704", "6222020200112230001", "nancy", "1.0.0", "12E4", "7.10"] {
             #expect(text.spoilage == nil, "\(text)")
         }
     }

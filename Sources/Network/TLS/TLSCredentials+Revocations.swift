@@ -23,4 +23,12 @@ extension TLSCredentials {
         if !kept.map(\.list).elementsEqual(trust.lists, by: ===) { merged.revokedPEM = kept.flatMap(\.list.pem) }
         return merged
     }
+
+    /// What is wrong with a process's copy of the nodes' lists, and the remedy; `nil` = it can be read.
+    package static func damage(ofFetched pem: [UInt8], at path: String) -> String? {
+        do { if !pem.isEmpty { _ = try RevocationList.read(pem: pem) } } catch {
+            return "\(path): \(error). Delete that file: the nodes send their lists again"
+        }
+        return nil
+    }
 }

@@ -107,7 +107,9 @@ package struct GatewayProcess: Sendable {
         // The commands of a local cluster call its gateways on loopback.
         var hosts = try isSupervised && !GatewayHost(host).includesLoopback ? [host, "127.0.0.1"] : [host]
         // The gateway's URL names localhost, and some clients try only its IPv6 address.
-        if hosts.contains("127.0.0.1"), !hosts.contains("::1"), PortProbe.blocker("::1", 0) == 0 { hosts.append("::1") }
+        if hosts.contains("127.0.0.1"), !hosts.contains("::1"), PortProbe.blocker("::1", UInt16(ports.https)) == 0 {
+            hosts.append("::1")
+        }
         let revocations = try RevocationFollower(
             workspace, certificate: Certificates.gatewayServer, process: "gateway-\(number)", isLocal: isSupervised)
         let source = GatewayServer.CredentialSource(

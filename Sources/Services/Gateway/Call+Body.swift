@@ -15,10 +15,10 @@ extension Call {
         return parameters.first { $0.hasPrefix("charset=") }.map { String($0.trimmingPrefix("charset=")) }
     }
 
-    /// The JSON reader checks UTF-8 itself.
+    /// The JSON reader checks UTF-8 itself. HTTP libraries add their default charsets unasked, so those say nothing.
     func json() throws -> [UInt8] {
         let bytes = Array(buffer: request.body)
-        guard let charset, charset != "utf-8" else { return bytes }
+        guard let charset, !["utf-8", "iso-8859-1", "us-ascii"].contains(charset) else { return bytes }
         do { return try TextEncoding.utf8(bytes, stated: charset) } catch { throw Problem(.malformed, "\(error)") }
     }
 

@@ -128,7 +128,9 @@ extension NodeConfiguration {
 
     /// Empty if there are none.
     func fetchedRevocations() throws(NodeFailure) -> [UInt8] {
-        access(fetchedRevocationsFile, F_OK) == 0 ? try Self.bytes(fetchedRevocationsFile) : []
+        let lists = access(fetchedRevocationsFile, F_OK) == 0 ? try Self.bytes(fetchedRevocationsFile) : []
+        guard let damage = TLSCredentials.damage(ofFetched: lists, at: fetchedRevocationsFile) else { return lists }
+        throw NodeFailure(isConfiguration: true, description: damage)
     }
 
     func keepFetchedRevocations(_ lists: [UInt8], _ log: EventLog) { save(lists, to: fetchedRevocationsFile, log) }

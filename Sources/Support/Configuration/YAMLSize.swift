@@ -31,7 +31,11 @@ enum YAMLSize {
         while yaml_parser_parse(parser, &event) == 1, event.type != YAML_STREAM_END_EVENT {
             defer { yaml_event_delete(&event) }
             switch event.type {
-            case YAML_SCALAR_EVENT: values += 1
+            case YAML_SCALAR_EVENT:
+                // A long text costs as much as many values.
+                let size = 1 + event.data.scalar.length / 64
+                if let anchor = event.data.scalar.anchor { sizes[String(cString: anchor)] = size }
+                values += size
             case YAML_ALIAS_EVENT: values += sizes[String(cString: event.data.alias.anchor)] ?? 1
             case YAML_SEQUENCE_START_EVENT, YAML_MAPPING_START_EVENT:
                 let anchor =

@@ -44,8 +44,8 @@ package struct CSVHeader: Sendable {
         return try Money.minorUnits(text, in: currency, range: range)
     }
 
-    /// Whether pandas or R gives this name to the column that numbers the rows.
-    static func isIndex(_ name: String) -> Bool { name.isEmpty || name == "...1" || name.hasPrefix("Unnamed: 0") }
+    /// Whether people, pandas or R give this name to the column that numbers the rows.
+    static func isIndex(_ name: String) -> Bool { ["", "#", "...1"].contains(name) || name.hasPrefix("Unnamed: 0") }
 
     private static func key(_ name: String) -> String {
         name.lowercased().filter { !$0.isWhitespace && !"_-.".contains($0) }

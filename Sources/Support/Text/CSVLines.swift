@@ -146,7 +146,14 @@ package struct CSVLines {
 
     /// Whether the current record, which begins with `#`, is a comment. A spreadsheet gives a comment empty fields.
     private var isComment: Bool {
-        comments == .all || comments == .unlessRow && (error != nil || count != shape?.count || filledFields == 1)
+        guard comments == .unlessRow else { return comments == .all }
+        // A header may call its index column `#`.
+        guard let shape, let separator else { return error != nil || fields[0].content.count > 1 || filledFields < 3 }
+        let line = bytes[recordStart...].prefix { !Self.isLineEnd($0) }
+        if error != nil { return line.count { $0 == separator } + 1 != shape.count }
+        // `#115,3002,7700001` has lost a field, and is refused for that.
+        let isNumbered = filledFields > 2 && line.dropFirst().first.map("0123456789".utf8.contains) == true
+        return filledFields == 1 || count != shape.count && !isNumbered
     }
 
     /// The bytes of a field, without the spaces and quotes around them. Quotes inside it are still doubled.

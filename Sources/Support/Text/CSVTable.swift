@@ -19,6 +19,7 @@ package struct CSVTable: Sendable {
     package private(set) var mayBeCut = false
 
     package static let maximumLines = 1_000_000
+    private static let mostFields = 6_000_000
     /// A file with so many errors is not read further.
     package static let mostErrors = 1_000
 
@@ -28,12 +29,17 @@ package struct CSVTable: Sendable {
     ///   - known: the names of the columns, as the caller spells them.
     ///   - errors: gets the lines that have an error, for example too few fields. No error quotes a field.
     package init(utf8: [UInt8], known: [String] = [], comments: CSVLines.Comments = .none, errors: inout [FileError]) {
-        guard CSVLines.lineEnds(in: utf8) <= Self.maximumLines else {
+        let lineCount = CSVLines.lineEnds(in: utf8)
+        guard lineCount <= Self.maximumLines else {
             errors.append(FileError(line: 1, reason: "such a file has at most \(Self.maximumLines.grouped) lines"))
             return
         }
         CSVLines.read(utf8, comments: comments) { lines in
             do throws(FileError) { columns = try lines.readHeader(known: known) } catch { return errors.append(error) }
+            guard columns.names.count * lineCount <= Self.mostFields else {
+                return errors.append(
+                    FileError(line: 1, reason: "such a file has at most \(Self.mostFields.grouped) fields"))
+            }
             mayBeCut = lines.mayBeCut
             header = zip(columns.names, lines.positions).map { Field(text: $0, line: $1.line, column: $1.column) }
             while errors.count < Self.mostErrors, lines.advance() {

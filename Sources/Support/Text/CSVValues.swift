@@ -29,8 +29,10 @@ extension StringProtocol {
 }
 
 extension String {
-    /// What spreadsheets, pandas, R and databases write for a value that is missing.
-    private static let placeholders: Set = ["nan", "na", "n/a", "#n/a", "<na>", "null", "none", "\\n"]
+    /// What spreadsheets in several languages, pandas, R and databases write for a value that is missing.
+    private static let placeholders: Set = [
+        "nan", "nat", "na", "n/a", "#n/a", "#nv", "#n/d", "#n/b", "<na>", "null", "none", "\\n",
+    ]
 
     /// Why this cell is no longer the account or reference that somebody has typed; `nil` = it may be. The reason does
     /// not quote it. An apostrophe in front says that the text is meant.
@@ -38,13 +40,18 @@ extension String {
         let others = String(decoding: utf8.filter { !(0x30...0x39).contains($0) }, as: UTF8.self).uppercased()
         let remedy = "check it, and put ' in front if it is right"
         // A spreadsheet keeps 15 digits of a number.
-        if ["E+", ".E+", ",E+"].contains(others)
+        if ["E+", ".E+", ",E+"].contains(others) || others == ".E" && dropFirst().first == "."
             || isDigits && utf8.count > 15 && dropFirst(15).allSatisfy({ $0 == "0" })
         {
             return "a spreadsheet may have lost digits of this number: \(remedy)"
         }
-        if [".", ","].contains(others), first?.isNumber == true, [".0", ",0", ".00", ",00"].contains(where: hasSuffix) {
+        if [".", ","].contains(others), first?.isNumber == true, last == "0",
+            reversed().first(where: { $0 != "0" }) == others.first
+        {
             return "a spreadsheet or pandas has given this number decimals: \(remedy)"
+        }
+        if others.first == ",", wholeMatch(of: /\d{1,3}(,\d{3})+(\.0+)?/) != nil {
+            return "a spreadsheet has given this number separators of thousands: \(remedy)"
         }
         let isErrorValue = first == "#" && "!?#".contains(last!) || hasPrefix("Err:")
         if isErrorValue || Self.placeholders.contains(lowercased()) {

@@ -172,10 +172,11 @@ struct RowReader {
 
     private mutating func kinds() -> InstructionKinds {
         guard let text = required("kinds") else { return [] }
-        if text.spells("payments") { return .payments }
         var kinds: InstructionKinds = []
         for word in text.split(separator: "+") {
-            if let kind = Self.permittedKinds.first(where: { word.spells("\($0)") }) {
+            if word.spells("payments") {
+                kinds.formUnion(.payments)
+            } else if let kind = Self.permittedKinds.first(where: { word.spells("\($0)") }) {
                 kinds.insert(InstructionKinds(kind))
             } else {
                 let known = Self.permittedKinds.map { "\($0)" }.joined(separator: ", ")
