@@ -80,11 +80,4 @@ package struct Binding: Sendable {
             }
         }
     }
-
-    /// Returns whether more may be left.
-    static func deleteSome(before day: BusinessDay, from database: any Database) throws -> Bool {
-        let some = "SELECT name FROM bindings WHERE day < $1 LIMIT 2000"
-        let statement = "DELETE FROM bindings WHERE day < $1 AND name IN (\(some)) RETURNING name"
-        return try !database.run(statement, Value(day.rawValue)).isEmpty
-    }
 }

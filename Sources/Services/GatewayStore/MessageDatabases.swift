@@ -67,13 +67,12 @@ final class MessageDatabases {
 
     /// Returns whether more may be left.
     func deleteSome(before day: BusinessDay) throws -> Bool {
-        if try mayHave(.none), try Binding.deleteSome(before: day, from: self[.none]) { return true }
-        if try mayHave(.none), try StoredAgreement.deleteSomeUnsigned(before: day, from: self[.none]) { return true }
-        if isServer {
-            let some = "SELECT day, id, digest FROM messages WHERE day < $1 ORDER BY day LIMIT 2000"
-            let statement = "DELETE FROM messages WHERE (day, id, digest) IN (\(some)) RETURNING id"
-            return try !self[day].run(statement, Value(day.rawValue)).isEmpty
+        // An end of an agreement whose signing has never come goes too.
+        let tables = [("bindings", ""), ("agreements", " AND signing IS NULL")] + (isServer ? [("messages", "")] : [])
+        for (table, rest) in tables where try mayHave(.none) {
+            if try self[.none].deleteSome(from: table, where: "day < $1\(rest)", Value(day.rawValue)) { return true }
         }
+        if isServer { return false }
         for name in (try? FileManager.default.contentsOfDirectory(atPath: location)) ?? [] {
             guard name.hasSuffix(".sqlite"), let old = BusinessDay(compactText: name.dropLast(7)), old < day else {
                 continue

@@ -270,7 +270,7 @@ package final class MessageStore: Sendable {
         try await reader.run { databases in
             guard try databases.mayHave(.none) else { return [] }
             return try databases[.none].run(
-                "SELECT value FROM bindings WHERE name BETWEEN $1 AND $2 LIMIT $3", .bytes(prefix),
+                "SELECT value FROM bindings WHERE name BETWEEN $1 AND $2 ORDER BY name LIMIT $3", .bytes(prefix),
                 .bytes(prefix + repeatElement(255, count: 32)), Value(limit)
             ).map { $0[0].bytes }
         }
@@ -291,17 +291,22 @@ package final class MessageStore: Sendable {
         return keys.map { found[$0.bytes] }
     }
 
+    /// - Precondition: the keys have one day.
     private static func select(_ keys: [MessageKey], from database: any Database) throws -> [[Value]] {
-        // Each term is one look-up in the primary key, however many rows a sender has stored under its id.
-        func statement(keys count: Int) -> String {
-            let terms = (0..<count).map { "(day = $\(1 + 3 * $0) AND id = $\(2 + 3 * $0) AND digest = $\(3 + 3 * $0))" }
-            return "SELECT id, digest, body FROM messages WHERE \(terms.joined(separator: " OR "))"
-        }
+        let statement = "SELECT id, digest, body FROM messages WHERE"
         guard let file = database as? SQLite else {
-            return try database.run(statement(keys: keys.count), keys.flatMap(\.values))
+            // PostgreSQL expects one row for a day that it has not analysed, and would scan that day. A lateral join
+            // with a limit leaves it no other choice than one look-up in the primary key for each key.
+            return try database.run(
+                """
+                SELECT found.* FROM generate_series(1, length($2), 48) AS place, LATERAL (\(statement) day = $1
+                    AND id = substr($2, place, 16) AND digest = substr($2, place + 16, 32) LIMIT 1) AS found
+                """, Value(keys[0].id.day.rawValue), .bytes(keys.flatMap(\.bytes)))
         }
         var rows: [[Value]] = []
-        try file.transaction { rows = try file.run(statement(keys: 1), forEach: keys.map(\.values)) }
+        try file.transaction {
+            rows = try file.run("\(statement) day = $1 AND id = $2 AND digest = $3", forEach: keys.map(\.values))
+        }
         return rows
     }
 
@@ -321,16 +326,23 @@ package final class MessageStore: Sendable {
                 func id(_ sequence: UInt64) -> Value {
                     .bytes(TransactionID(debtor: debtor, instructing: instructing, day: day, sequence: sequence).bytes)
                 }
-                let any = "SELECT id FROM messages WHERE day = $1 AND id BETWEEN $2 AND $3 LIMIT 1"
+                let any = "SELECT id FROM messages WHERE day = $1 AND id BETWEEN $2 AND $3 ORDER BY day, id LIMIT 1"
                 if try database.run(any, Value(day.rawValue), id(0), id(TransactionID.maximumSequence)).isEmpty {
                     return []
                 }
                 var rows: [[Value]] = []
+                let lookUp = "SELECT id, digest FROM messages WHERE day = $1 AND"
                 for part in parts {
-                    let ids = Self.list(part.count, from: 2)
+                    let (ids, most) = (Self.list(part.count, from: 2), "LIMIT $\(part.count + 2)")
+                    // As in `select`, PostgreSQL must not scan the day.
+                    let statement =
+                        database is PostgreSQL
+                        ? """
+                        SELECT found.* FROM unnest(ARRAY[\(ids)]) AS wanted,
+                        LATERAL (\(lookUp) id = wanted OFFSET 0) AS found \(most)
+                        """ : "\(lookUp) id IN (\(ids)) \(most)"
                     rows += try database.run(
-                        "SELECT id, digest FROM messages WHERE day = $1 AND id IN (\(ids)) LIMIT $\(part.count + 2)",
-                        [Value(day.rawValue)] + part.map(id) + [Value(left - rows.count)])
+                        statement, [Value(day.rawValue)] + part.map(id) + [Value(left - rows.count)])
                 }
                 return rows.compactMap { MessageKey(id: $0[0].bytes, digest: $0[1].bytes) }
             }

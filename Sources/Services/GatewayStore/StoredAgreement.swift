@@ -30,13 +30,6 @@ package struct StoredAgreement: Sendable {
         signing = try InboxFile.line(columns[0])
         end = columns[1].bytes.isEmpty ? nil : try InboxFile.line(columns[1])
     }
-
-    /// Deletes old ends whose signings have never come. Returns whether more may be left.
-    static func deleteSomeUnsigned(before day: BusinessDay, from database: any Database) throws -> Bool {
-        let some = "SELECT id FROM agreements WHERE signing IS NULL AND day < $1 LIMIT 2000"
-        let statement = "DELETE FROM agreements WHERE signing IS NULL AND id IN (\(some)) RETURNING id"
-        return try !database.run(statement, Value(day.rawValue)).isEmpty
-    }
 }
 
 extension MessageStore {

@@ -71,15 +71,32 @@ package protocol Database: AnyObject {
     /// Runs one statement, and returns its rows. The parameters are `$1`, `$2`, …, and first appear in this order.
     @discardableResult
     func run(_ statement: String, _ parameters: [Value]) throws -> [[Value]]
+
+    /// Only for `transaction`.
+    func begin() throws
 }
 
 extension Database {
+    package func begin() throws { try run("BEGIN") }
+
     @discardableResult
     package func run(_ statement: String, _ parameters: Value...) throws -> [[Value]] { try run(statement, parameters) }
 
+    /// Deletes some of the rows that meet the condition, and returns whether more may be left.
+    ///
+    /// - Parameter condition: an index on the column `day` must cover it.
+    package func deleteSome(from table: String, where condition: String, _ parameter: Value) throws -> Bool {
+        // With old statistics, PostgreSQL would scan the table without the order, and the day without `IS TRUE`.
+        let some = "FROM \(table) WHERE \(condition) ORDER BY day LIMIT 2000"
+        let rows =
+            self is PostgreSQL
+            ? "ctid = ANY (ARRAY(SELECT ctid \(some))) AND (\(condition)) IS TRUE" : "rowid IN (SELECT rowid \(some))"
+        return try !run("DELETE FROM \(table) WHERE \(rows) RETURNING day", parameter).isEmpty
+    }
+
     package func transaction(_ body: () throws -> Void) throws {
-        try run("BEGIN")
         do {
+            try begin()
             try body()
             try run("COMMIT")
         } catch {

@@ -1,10 +1,23 @@
 import CSuanpanLibPQ
 import Foundation
 
-/// A connection to PostgreSQL, through libpq. All columns that it reads are `BYTEA`.
+/// A connection to PostgreSQL, through libpq. It reads each column as `BYTEA`, and the first is never NULL.
+///
+/// A pooler may give each transaction another session. So nothing that matters is a setting of the session.
 package final class PostgreSQL: Database {
     /// The server ends a statement after 3 s. If the server is silent, the client gives up after this time.
     private static let timeout = Duration.seconds(4)
+
+    /// Has a row unless the server is read-only. After a switch-over, it may then lack what other gateways have stored.
+    private static let writable = "SELECT WHERE current_setting('transaction_read_only') = 'off'"
+    /// A statement after a lock must see what was committed before the lock was granted. A gateway that vanishes in a
+    /// transaction must not keep its rows locked.
+    private static let begin = """
+        BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL statement_timeout = '3s';
+        SET LOCAL idle_in_transaction_session_timeout = '10s';
+        SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') = 'off';
+        \(writable)
+        """
 
     private let handle: OpaquePointer?
     private var hasFailed = false
@@ -23,7 +36,7 @@ package final class PostgreSQL: Database {
         }
     }
 
-    /// - Parameter setUp: idempotent statements.
+    /// - Parameter setUp: statements that begin with `CREATE TABLE IF NOT EXISTS` or `CREATE INDEX IF NOT EXISTS`.
     package init(url: String, setUp: [String]) throws {
         // The URL overrides what stands before it. A standby is refused, because it may lack the newest rows.
         let options = [
@@ -37,20 +50,26 @@ package final class PostgreSQL: Database {
         guard PQstatus(handle) == CONNECTION_OK, PQsetnonblocking(handle, 1) == 0 else { throw connectionError() }
         PQsetNoticeProcessor(handle, { _, _ in }, nil)
         try run("SET statement_timeout = '3s'")
-        // A statement after a lock must see what was committed before the lock was granted.
-        try run("SET default_transaction_isolation = 'read committed'")
-        // A gateway that vanishes in a transaction must not keep its rows locked.
-        try run("SET idle_in_transaction_session_timeout = '10s'")
-        try run(
-            "SELECT set_config('synchronous_commit', 'on', false) WHERE current_setting('synchronous_commit') = 'off'")
-        try transaction {
-            // `IF NOT EXISTS` fails if two gateways make a table at once. The lock's number is "suanpan" in ASCII.
-            try run("SELECT pg_advisory_xact_lock(x'7375616e70616e'::bigint)")
-            try run("CREATE TABLE IF NOT EXISTS store_version AS SELECT \(StoreVersion.needed) AS needed")
-            for row in try run("SELECT needed::text::bytea FROM store_version") {
-                try StoreVersion.require(UInt64(String(decoding: row[0].bytes, as: UTF8.self)) ?? 0, of: "PostgreSQL")
+        try create(["CREATE TABLE IF NOT EXISTS store_version AS SELECT \(StoreVersion.needed) AS needed"])
+        for row in try run("SELECT needed::text::bytea FROM store_version") {
+            try StoreVersion.require(UInt64(String(decoding: row[0].bytes, as: UTF8.self)) ?? 0, of: "PostgreSQL")
+        }
+        try create(setUp)
+    }
+
+    /// Runs only the statements whose table or index is missing. Even with `IF NOT EXISTS`, the others would need the
+    /// table's owner, and would wait for a vacuum.
+    private func create(_ statements: [String]) throws {
+        func isMissing(_ statement: String) throws -> Bool {
+            let name = statement.split(whereSeparator: \.isWhitespace)[5]
+            return try !run("SELECT ''::bytea WHERE to_regclass('\(name)') IS NULL").isEmpty
+        }
+        for statement in statements where try isMissing(statement) {
+            try transaction {
+                // `IF NOT EXISTS` fails if two gateways make a table at once. The lock's number is "suanpan" in ASCII.
+                try run("SELECT pg_advisory_xact_lock(x'7375616e70616e'::bigint)")
+                try run(statement)
             }
-            for statement in setUp { try run(statement) }
         }
     }
 
@@ -59,11 +78,42 @@ package final class PostgreSQL: Database {
     /// A server that has stopped has sent a last error, and then closed the socket. So it takes two reads to notice.
     package var isUsable: Bool { !hasFailed && PQconsumeInput(handle) == 1 && PQconsumeInput(handle) == 1 }
 
+    package func begin() throws {
+        guard !hasFailed, PQsendQuery(handle, Self.begin) == 1 else { throw connectionError() }
+        _ = try resultsIfWritable()
+    }
+
+    /// Outside a transaction, the rows of a `SELECT` have no order, and a write gets a transaction of its own.
     package func run(_ statement: String, _ parameters: [Value]) throws -> [[Value]] {
         guard !hasFailed else { throw connectionError() }
-        try send(statement, parameters)
+        switch PQtransactionStatus(handle) == PQTRANS_IDLE ? statement.prefix(6) : "" {
+        case "SELECT":
+            // The join saves a round trip. If the statement finds nothing, it has a row of NULLs.
+            let join = "SELECT found.* FROM (\(Self.writable)) AS writable LEFT JOIN (\(statement)) AS found ON true"
+            try send(join, parameters)
+            return try resultsIfWritable()
+        case "INSERT", "UPDATE", "DELETE":
+            var rows: [[Value]] = []
+            try transaction { rows = try run(statement, parameters) }
+            return rows
+        default:
+            try send(statement, parameters)
+            return try results().compactMap(\.self)
+        }
+    }
+
+    /// Gives up the connection to a read-only server. The next one finds the new primary.
+    private func resultsIfWritable() throws -> [[Value]] {
+        let rows = try results()
+        guard rows.isEmpty else { return rows.compactMap(\.self) }
+        hasFailed = true
+        throw StoreError("PostgreSQL: the server has become read-only")
+    }
+
+    /// The rows of the last statement that was sent; `nil` = the row's first column is NULL.
+    private func results() throws -> [[Value]?] {
         let end = ContinuousClock.now + Self.timeout
-        var outcome = Result<[[Value]], StoreError>.success([])
+        var outcome = Result<[[Value]?], StoreError>.success([])
         while let result = try nextResult(until: end) {
             defer { PQclear(result) }
             if PQresultStatus(result) == PGRES_FATAL_ERROR {
@@ -120,8 +170,9 @@ package final class PostgreSQL: Database {
         return PQgetResult(handle)
     }
 
-    private static func row(_ row: Int32, of result: OpaquePointer) -> [Value] {
-        (0..<PQnfields(result)).map {
+    private static func row(_ row: Int32, of result: OpaquePointer) -> [Value]? {
+        guard PQnfields(result) > 0, PQgetisnull(result, row, 0) == 0 else { return nil }
+        return (0..<PQnfields(result)).map {
             let start = PQgetvalue(result, row, $0)
             let count = Int(PQgetlength(result, row, $0))
             return .bytes(Array(UnsafeRawBufferPointer(start: start, count: count)))
