@@ -128,7 +128,7 @@ extension RealProcesses {
         let topology = "\(cluster.directory)/topology.yaml"
         let plan = "\(Self.repository)/cluster/local-6.yaml"
         for (arguments, says) in [
-            (["systemd", "--topology", "/no/such.yaml"], "/no/such.yaml: the topology file cannot be read"),
+            (["systemd", "--topology", "/no/such.yaml"], "/no/such.yaml: it cannot be read"),
             (["systemd", "--topology", plan], "'suanpan cluster create --topology "),
             (["systemd", "--topology", topology, "--out", "/dev/null/new"], "cannot make the directory /dev/null/new"),
             (["compose", "--topology", topology], "do not fit into one network of Docker"),

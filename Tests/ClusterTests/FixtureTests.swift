@@ -79,7 +79,8 @@ extension RealProcesses {
         }
         func openAddresses() throws -> [Substring] {
             let listing = try cluster.launch(["ss", "-Hltn"]).wait().out
-            return listing.matches(of: /(\S+):[0-9]+\s/).map(\.1).filter { !$0.hasPrefix("127.") }
+            return listing.matches(of: /(\S+):[0-9]+\s/).map(\.1).filter { !$0.hasPrefix("127.") && $0 != "[::1]" }
+                .map { $0 == "*" ? "0.0.0.0" : $0 }
         }
         let link = """
             mount -t tmpfs none /run && ip netns add program

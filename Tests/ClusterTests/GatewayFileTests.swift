@@ -14,8 +14,9 @@ extension RealProcesses {
         try #require(up.code == 0, "\(up)")
 
         let merchants = #"printf 'name,merchant,acquirer,account,category,city\n#1 \xce\xf7\xba\xfe,7011,2,5,5812,H\n'"#
-        try shell(#"\#(merchants) | "$0" participants import --dir "$1" /dev/stdin"#).expect(65, "--encoding GB18030")
-        try shell(#""$0" participants import --dir "$1" --encoding GB18030 <(\#(merchants))"#).expect(0, "#1 西湖")
+        try shell(#"\#(merchants) | "$0" participants import --dir "$1" /dev/stdin"#).expect(1, "--encoding GB18030")
+        try shell(#""$0" participants import --dir "$1" --encoding GB18030 <(\#(merchants))"#).expect(0, "1 new")
+        try cluster.run("participants", "list", "--merchants", "--json").expect(0, "#1 西湖")
 
         var bank = try cluster.gateway(as: 3001)
         let day = Payment(sequence: 1).id.day.compactText
@@ -26,9 +27,14 @@ extension RealProcesses {
         }
         #expect(try preview([0xD0, 0xBB, 0xCE, 0xB0], type: "text/csv; charset=\"GBK\"").contains("谢伟"))
         #expect(try preview([0xCE, 0xF7, 0xBA, 0xFE], type: "text/csv").contains("charset=GB18030"))
-        let json = Data(#"{"creditor": 3002, "amount": "1", "currency": "CNY", "text": "Café"}"#.utf8)
+        let json = Data(
+            """
+            {"amount": "1", "currency": "CNY", "debtor": {"account": "1", "name": "Café"},
+             "creditor": {"participant": 3002, "account": "7", "name": "Zoë"}}
+            """.utf8)
         for type in ["application/json", "application/json; charset=ISO-8859-1"] {
-            let reply = try bank.call("PUT", "/v1/payments/\(bank.id("json"))", json, headers: ["Content-Type: \(type)"])
+            let reply = try bank.call(
+                "PUT", "/v1/payments/\(bank.id("json"))", json, headers: ["Content-Type: \(type)"])
             #expect(reply.json["outcome"] as? String == "accepted", "\(reply)")
         }
         let oneLine = try bank.post("/v1/batches", "date,reference", type: "application/x-www-form-urlencoded")

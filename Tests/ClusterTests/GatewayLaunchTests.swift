@@ -110,6 +110,7 @@ extension RealProcesses {
         try file.write(toFile: "\(machine)/gateway.yaml", atomically: true, encoding: .utf8)
         bank.address = try third.gatewayAddress()
         try cluster.upAgain()
+        try eventually("the gateway knows what is revoked") { try bank.get("/v1/caller").status == 200 }
         #expect(try bank.pay("2").json["status"] as? String == "accepted")
         for (gateway, signal) in [(second, SIGINT), (third, SIGTERM)] {
             gateway.signal(signal)

@@ -112,7 +112,12 @@ extension RealProcesses {
         // The last payment no longer has the first one's account.
         try cluster.run(resume).expect(64, "missing: --from")
         try cluster.run(resume + ["--from", "17:43"]).expect(0, "accepted")
-        try cluster.addToGateway(2).runAlone(refund).expect(0, "accepted")
+        let payee = try cluster.addToGateway(2)
+        try payee.runAlone(refund).expect(1, "send a payout")
+        for account in ["41", "42"] {
+            try cluster.mustRun(["oversight", "block", "add", "17", "--account", account, "--scope", "paying"])
+        }
+        try payee.runAlone(refund).expect(0, "accepted")
 
         // A payment without the card's token must not take the failed one's place.
         let card = Payment(debtor: 3006, sequence: 3, creditor: 2)

@@ -60,10 +60,10 @@ extension RealProcesses {
         try cluster.put("node-3/node.yaml", cluster.text("node-3/node.yaml").replacing("revoked.pem", with: "older"))
         func isRefused() throws -> Bool {
             let files = "\(cluster.path)/certificates"
-            let port = try #require(cluster.text("node-3/node.yaml").firstMatch(of: /listen: .*:(\d+)/)).1
+            let address = try #require(cluster.text("node-3/node.yaml").firstMatch(of: /listen: "(.*)"/)).1
             let reply = try cluster.launch([
                 "curl", "--silent", "--show-error", "--insecure", "--noproxy", "*", "--max-time", "10", "--cert",
-                "\(files)/participant-2.pem", "--key", "\(files)/participant-2.key", "https://127.0.0.1:\(port)",
+                "\(files)/participant-2.pem", "--key", "\(files)/participant-2.key", "https://\(address)",
             ]).wait()
             return reply.error.contains("revoked")
         }

@@ -13,7 +13,8 @@ struct YAMLSizeTests {
     }
 
     @Test func aLongTextCountsInEachAlias() {
-        let text = "a: &a \(String(repeating: "x", count: 100_000))\n? [\(String(repeating: "*a, ", count: 1_000))]\n: 1"
+        let text =
+            "a: &a \(String(repeating: "x", count: 100_000))\n? [\(String(repeating: "*a, ", count: 1_000))]\n: 1"
         #expect(problem(text)?.hasSuffix("over 300000 values") == true)
     }
 

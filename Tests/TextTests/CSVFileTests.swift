@@ -141,7 +141,9 @@ struct CSVFileTests {
             "87,654,323", "87,654,323.00", "NaT", "#NV",
         ]
         for text in spoilt { #expect(text.spoilage != nil && ("'" + text).spoilage == nil, "\(text)") }
-        for text in ["0012.345.670", "12.5", "#114", "DE89 3704", "6222020200112230001", "nancy", "1.0.0", "12E4", "7.10"] {
+        for text in [
+            "0012.345.670", "12.5", "#114", "DE89 3704", "6222020200112230001", "nancy", "1.0.0", "12E4", "7.10",
+        ] {
             #expect(text.spoilage == nil, "\(text)")
         }
     }

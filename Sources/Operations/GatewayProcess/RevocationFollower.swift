@@ -27,7 +27,9 @@ final class RevocationFollower: Sendable {
         self.process = process
         path = "\(workspace.gatewayDirectory)/fetched-revoked-\(process).pem"
         let lists = try FileStore.bytesIfPresent(path)
-        if let damage = TLSCredentials.damage(ofFetched: lists ?? [], at: path) { throw Failure(.configuration, damage) }
+        if let damage = TLSCredentials.damage(ofFetched: lists ?? [], at: path) {
+            throw Failure(.configuration, damage)
+        }
         saved = Mutex(lists)
         fetched = Mutex(lists ?? (isLocal ? [] : nil))
     }

@@ -92,7 +92,9 @@ struct RefundCommand: PaymentRetry {
         let deposit =
             "if earlier refunds have left this much, deposit money with 'suanpan participants fund \(payee) "
             + "\(money.decimal)', and refund again" + (id == nil ? "" : ", without --id")
-        try refund.finish(options.output, advice: refund.outcome == .insufficientFunds ? deposit : nil)
+        let payout = "the payment names no payer's account, and its bank has blocks: send a payout to the account"
+        let advice: [Outcome?: String] = [.insufficientFunds: deposit, .accountMissing: payout]
+        try refund.finish(options.output, advice: advice[refund.outcome])
     }
 
     /// What was paid, as the user or the gateway says.
