@@ -26,7 +26,7 @@ extension RealProcesses {
         try expectRefusal(of: "oversight/windows/window=1/manifest.json", as: json, by: "oversight", "sql", "SELECT 1")
 
         let path = "\(cluster.root)/newer.sqlite"
-        let script = "import sqlite3, sys; sqlite3.connect(sys.argv[1]).execute('PRAGMA user_version = 2')"
+        let script = "import sqlite3, sys; sqlite3.connect(sys.argv[1]).execute('PRAGMA user_version = 3')"
         try #require(try cluster.launch(["python3", "-c", script, path]).wait().code == 0)
         let sqlite = try Data(contentsOf: URL(fileURLWithPath: path))
         try cluster.mustRun(["gateway", "add", "17"])

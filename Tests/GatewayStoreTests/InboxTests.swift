@@ -72,6 +72,35 @@ final class InboxTests: Sendable {
         }
     }
 
+    /// Release 0.1.0 makes its own indexes when it opens a file, and adds nothing to the deferred one.
+    @Test func theIndexIsMadeAgainAfterRelease010() async throws {
+        let lines = (0..<6 as Range<UInt64>).map { ordinal in
+            var record = payment(ordinal < 3 ? 1 : 0x0102_0304, 2, 100, sequence: ordinal % 3).withAuthorisation(
+                .creditor)
+            record.reference = 0xFF00_8001 << 32
+            return line(ordinal, .accepted, record)
+        }
+        func check(_ inbox: Inbox) async throws {
+            #expect(try await inbox.lines(of: two, sequences: [1, 9]) == [lines[1], lines[4]])
+            for (debtor, expected) in [
+                (nil, lines[...]), (one, lines[..<3]), (ParticipantID(0x0102_0304), lines[3...]),
+            ] {
+                let days = testDay.before(1)...testDay
+                let found = try await inbox.lines(of: two, alias: 0xFF00_8001, days: days, debtor: debtor, limit: 9)
+                #expect(found == Array(expected))
+            }
+        }
+        do {
+            let inbox = try open()
+            try await inbox.add(lines, 0..<6)
+            try await check(inbox)
+            _ = try await inbox.page(of: two, last: 1)
+        }
+        let older = ["DELETE FROM keys_log", "CREATE INDEX IF NOT EXISTS sequences ON events (participant, sequence)"]
+        _ = try SQLite(path: "\(folder.path)/inbox", setUp: older)
+        try await check(open())
+    }
+
     @Test func theRequestsWithoutAnEndAreFoundBehindManyCredits() async throws {
         let requests = (1...4).map { payment(1, 2, 100, sequence: $0).withAuthorisation(.creditor) }
         let waiting = line(1, .reserved, requests[1])

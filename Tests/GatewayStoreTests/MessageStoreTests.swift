@@ -97,13 +97,44 @@ struct MessageStoreTests {
         let place = try await Place(.sqlite)
         let store = try place.open()
         #expect(try await store.get([row(1).key]) == [nil])
-        #expect(try FileManager.default.contentsOfDirectory(atPath: place.location).isEmpty)
+        #expect(try FileManager.default.contentsOfDirectory(atPath: place.location) == ["version.sqlite"])
         try await store.put([row(1)])
         for suffix in ["", "-wal", "-shm"] {
             let path = "\(place.location)/\(testDay.compactText).sqlite\(suffix)"
             #expect(try FileManager.default.attributesOfItem(atPath: path)[.posixPermissions] as? Int == 0o600)
         }
         try await store.check()
+    }
+
+    @Test func anOlderFolderKeepsItsLayoutUntilItIsDeclaredUpgraded() async throws {
+        let place = try await Place(.olderSQLite)
+        let running = try place.open()
+        let rows = (0..<4).map { row($0, day: $0 < 2 ? testDay : testDay.next) }
+        func version(of day: BusinessDay) throws -> UInt64 {
+            try SQLite(path: "\(place.location)/\(day.compactText).sqlite", setUp: []).version
+        }
+        try await running.put([rows[0]])
+        #expect(try version(of: testDay) == 1 && !SQLite.exists("\(place.location)/version.sqlite"))
+        let declared = try MessageStore(location: place.location, isUpgraded: true)
+        try await running.put([rows[2]])
+        try await declared.put([rows[1], rows[3]])
+        #expect(try [version(of: testDay), version(of: testDay.next)] == [1, 2])
+        for store in [running, declared] { #expect(try await store.get(rows.map(\.key)) == rows.map(\.bytes)) }
+    }
+
+    @Test(arguments: Place.kinds)
+    func retriesHideNoOtherMessageOfTheirID(kind: Place.Kind) async throws {
+        let place = try await Place(kind)
+        let (store, first, retried) = (try place.open(), row(1), row(1, text: "retried"))
+        try await store.put([first] + repeatElement(retried, count: 50))
+        let search = RivalSearch(days: testDay...testDay.next, sequences: [1], harmless: [])
+        // The second search reads what the deletion has swept.
+        for _ in 1...2 {
+            let rivals = try await store.put([row(1, day: testDay.next)], unless: [search])[0]
+            #expect(rivals?.count == 2 && Set(rivals ?? []) == [first.key, retried.key])
+            try await store.delete(before: testDay)
+        }
+        withExtendedLifetime(place) {}
     }
 
     @Test func aDamagedDayStopsNoOtherDay() async throws {

@@ -7,10 +7,11 @@ import Testing
 
 /// An empty message store. `Tests/Harness/with-postgres.sh` adds PostgreSQL to the tests.
 struct Place: Sendable {
-    enum Kind: Sendable { case sqlite, postgres }
+    /// `olderSQLite` is a folder that release 0.1.0 has made.
+    enum Kind: Sendable { case sqlite, olderSQLite, postgres }
 
     static let server = ProcessInfo.processInfo.environment["SUANPAN_TEST_POSTGRES"].flatMap { $0.isEmpty ? nil : $0 }
-    static let kinds: [Kind] = server == nil ? [.sqlite] : [.sqlite, .postgres]
+    static let kinds: [Kind] = [.sqlite, .olderSQLite] + (server == nil ? [] : [.postgres])
 
     let kind: Kind
     let folder = TemporaryDirectory()
@@ -24,6 +25,9 @@ struct Place: Sendable {
     init(_ kind: Kind) async throws {
         self.kind = kind
         if kind == .postgres { try await psql("CREATE DATABASE \(name)") }
+        if kind == .olderSQLite {
+            try FileManager.default.createDirectory(atPath: location, withIntermediateDirectories: true)
+        }
     }
 
     func open() throws -> MessageStore { try MessageStore(location: location) }

@@ -5,6 +5,16 @@ import SuanpanSQL
 import SuanpanTestKit
 import Testing
 
+@Test(arguments: [
+    ("db.example", [:], true), ("10.0.4.1", [:], true), ("localhost,db.example", [:], true), ("127.example", [:], true),
+    ("localhost/d?hostaddr=10.0.4.1", [:], true), ("/d", ["PGHOST": "db.example"], true), ("localhost", [:], false),
+    ("127.0.0.2:5433", [:], false), ("[::1]", [:], false), ("/d?host=/run/postgresql", [:], false),
+    ("db.example/d?sslmode=require", [:], false), ("db.example", ["PGSSLMODE": "disable"], false),
+])
+func aServerOnAnotherHostIsVerified(rest: String, environment: [String: String], verifies: Bool) throws {
+    #expect(try PostgreSQL.verifiesByDefault("postgresql://me@\(rest)", environment: environment) == verifies)
+}
+
 /// What happens to a PostgreSQL server on an ordinary day. `Tests/Harness/with-postgres.sh` enables these tests.
 @Suite(.serialized, .enabled(if: Place.server != nil))
 struct PostgreSQLTests {
@@ -81,6 +91,23 @@ struct PostgreSQLTests {
             let error = #expect(throws: StoreError.self) { try database.run(statement) }
             #expect(error?.description.contains("read-only") == true && !database.isUsable)
         }
+    }
+
+    @Test func theStoreIsNotReadyWhileAFailedReadFailsAgain() async throws {
+        let place = try await Place(.postgres)
+        let store = try place.open()
+        try await store.put([row(1)])
+        // Only a read that finds a row fails.
+        let view = """
+            ALTER TABLE messages RENAME TO kept;
+            CREATE VIEW messages AS SELECT day, id, digest, int4send(1 / (length(body) * 0)) AS body FROM kept
+            """
+        try await place.psql(view, at: place.location)
+        try await store.check()
+        await #expect(throws: StoreError.self) { try await store.get([row(1).key]) }
+        for _ in 1...2 { await #expect(throws: StoreError.self) { try await store.check() } }
+        try await place.psql("DROP VIEW messages; ALTER TABLE kept RENAME TO messages", at: place.location)
+        try await store.check()
     }
 
     /// A pooler in transaction mode resets the session, or gives another one.

@@ -107,6 +107,24 @@ struct OpenRequestTests {
         #expect(try payer.put(path, order).summary == "200 accepted" && network.debits(of: 3001) == 100)
     }
 
+    @Test func parallelRequestsCountAsOneBulk() throws {
+        let network = try TestNetwork()
+        defer { network.end() }
+        let (payer, bank) = try (network.gateway(as: 3001), network.gateway(as: 20))
+        func items(_ name: String) -> String { Bulk.payments((1...300).map { (payer.id("\(name)\($0)"), order) }) }
+        let first = payer.start(.POST, "/v1/payments?wait=60", items("a"))
+        #expect(try timeouts([payer.id("a1")], in: network) == [10])
+        _ = try payer.post("/v1/payments?wait=0", items("b"))
+        _ = try payer.put("/v1/payments/\(payer.id("single"))?wait=0", order)
+        #expect(try timeouts(["b1", "single"].map(payer.id), in: network) == [19, 0.1])
+        for number in 1...300 {
+            _ = try bank.put("/v1/payments/\(payer.id("a\(number)"))/authorisation?wait=0", #"{"approved": true}"#)
+        }
+        #expect(try first.reply().status == 200)
+        _ = try payer.post("/v1/payments?wait=0", items("c"))
+        #expect(try timeouts([payer.id("c1")], in: network) == [10])
+    }
+
     @Test func neitherABulkNorOpenRequestsHideAnUrgentOne() throws {
         let network = try TestNetwork(shards: 1)
         defer { network.end() }

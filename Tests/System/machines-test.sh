@@ -166,7 +166,7 @@ targets_are_up() {
 }
 
 test_production() {
-    local node machine unit
+    local node machine unit before
     start_machines 1 2 3 4 9
     start_operator
     write_participants "$home/participants.csv"
@@ -192,7 +192,12 @@ test_production() {
     refused 'must share their messages' deploy
     on 4 pg_conftool set listen_addresses '*'
     echo 'host all all 10.0.0.0/16 trust' | tee -a "$work"/4/etc/postgresql/*/main/pg_hba.conf >/dev/null
-    on 4 systemctl start postgresql
+    openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=10.0.4.1 -keyout "$work/4/etc/postgresql/store.key" \
+        -out "$work/4/etc/postgresql/store.pem" 2>/dev/null
+    on 4 sh -ec 'cd /etc/postgresql; chown postgres store.*
+        pg_conftool set ssl on; pg_conftool set ssl_cert_file "$PWD/store.pem"
+        pg_conftool set ssl_key_file "$PWD/store.key"; systemctl start postgresql'
+    install --mode 644 "$work/4/etc/postgresql/store.pem" "$home/.suanpan/store-ca.pem"
     sed -i -e 's|^# store: .*|store: postgresql://postgres@10.0.4.1/postgres|' \
         -e 's/^hosts: .*/hosts: [10.0.3.1, 10.0.4.1]/' "$home/.suanpan/gateway.yaml"
     follow Gateways
@@ -206,6 +211,11 @@ test_production() {
     await operator "suanpan cluster status | grep 'backup .* old'"
     quietly deploy -e suanpan_package=suanpan.deb -e suanpan_duckdb=duckdb
     expect "changed by a second run" '' "$(changed_machines)"
+    before=$(property 3 gateway MainPID)$(property 4 gateway MainPID)
+    sed -i '/^store:/s|$|?sslrootcert=/no/such.pem|' "$home/.suanpan/gateway.yaml"
+    refused "choose another 'sslmode'" deploy
+    expect "the gateways' processes" "$before" "$(property 3 gateway MainPID)$(property 4 gateway MainPID)"
+    sed -i '/^store:/s|?.*||' "$home/.suanpan/gateway.yaml"
 
     quietly operator 'suanpan cluster generate monitoring
         cp ansible/prometheus-services.json monitoring'

@@ -140,6 +140,16 @@
         mode: "0644"
       loop: "{{ folders | product(['revoked.pem', 'ca.pem']) }}"
 
+    # libpq reads this file in the home of the user.
+    - name: Copy the authority of the store's certificate
+      when: "'gateways' in group_names and (suanpan_workspace ~ '/store-ca.pem') is exists"
+      block:
+        - name: Make its folder
+          ansible.builtin.file: {path: /var/lib/suanpan/.postgresql, state: directory, mode: "0755"}
+        - name: Copy it
+          ansible.builtin.copy:
+            {src: "{{ suanpan_workspace }}/store-ca.pem", dest: /var/lib/suanpan/.postgresql/root.crt, mode: "0644"}
+
     - name: Find the services that are down
       ansible.builtin.shell: |
         for unit in {{ services | map(attribute='unit') | join(' ') }}; do

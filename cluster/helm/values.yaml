@@ -51,6 +51,8 @@ gateway:
   store: ""
   # A Secret whose key "password" is that of the store.
   passwordSecret: ""
+  # A Secret whose key "ca.crt" is the authority of the store's certificate. Without it, the URL needs an sslmode.
+  caSecret: ""
   # DNS names and IP addresses for its certificate, besides those of its Service.
   hosts: []
   serviceType: ClusterIP

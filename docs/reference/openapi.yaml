@@ -992,7 +992,9 @@ paths:
     post:
       operationId: reconcile
       summary: Compare your own list with a statement
-      description: The list has the columns `id`, and `amountDecimal` or `amountMinorUnits`. A batch's outcomes are one.
+      description: |
+        The list has the columns `id`, and `amountDecimal` or `amountMinorUnits`. A batch's outcomes are one. It has at
+        most 128 MiB.
       parameters:
         - $ref: "#/components/parameters/participant"
         - $ref: "#/components/parameters/window"
@@ -1295,7 +1297,8 @@ components:
       type: integer
       description: |
         Seconds. The authoriser has at least its own response timeout, usually one second. Without this field, an item
-        of `POST /v1/payments` has one second, and 30 ms for each other item that asks the same bank.
+        of `POST /v1/payments` has one second, and 30 ms for each other item of your open requests that asks the same
+        bank.
       minimum: 1
       maximum: 600
 

@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
 """Measures the gateway's CPU time for an accepted payment, until both its events are stored.
 
-  Tests/Harness/with-gateway.sh scripts/measure/gateway-cost.py [--items 500] [--bank]
+  Tests/Harness/with-gateway.sh scripts/measure/gateway-cost.py [--items 500] [--bank] [--pacs008] [--reads]
 
 Payments go singly, or with --items in bulk. With --bank, a bank approves them over HTTPS. Payer and bank are this one
-Python process, and parse each response. SUANPAN_BINARY may name another build. Under Tests/Harness/with-postgres.sh,
-the message store is that server. The script fails if a payment is not accepted, and never because something was slow.
+Python process, and parse each response. With --reads, the payee then reads its events and its statement in each format.
+SUANPAN_BINARY may name another build. Under Tests/Harness/with-postgres.sh, the message store is that server. The
+script fails if a payment is not accepted, and never because something was slow.
 """
 
 import argparse
@@ -17,10 +18,12 @@ import pathlib
 import re
 import sys
 import time
+import urllib.request
+import uuid
 
 sys.dont_write_bytecode = True
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "Tests/Judges"))
-from gateway_messages import ADDRESS, DAY, suanpan, tls
+from gateway_messages import ADDRESS, DATE, DAY, document, suanpan, tls
 
 PAYER, PAYEE = 3001, 3002
 numbers = itertools.count()
@@ -37,15 +40,16 @@ class Caller:
         self.idle = [(reader, writer) for reader, writer in self.idle if not reader.at_eof()]
         reader, writer = self.idle.pop() if self.idle else await asyncio.open_connection(
             "localhost", port, ssl=self.context)
-        text = json.dumps(body, ensure_ascii=False).encode() if body else b""
-        headers = f"Host: localhost\r\nContent-Type: application/json\r\nContent-Length: {len(text)}\r\n"
+        kind = "xml" if isinstance(body, bytes) else "json"
+        text = body if kind == "xml" else json.dumps(body, ensure_ascii=False).encode() if body else b""
+        headers = f"Host: localhost\r\nContent-Type: application/{kind}\r\nContent-Length: {len(text)}\r\n"
         writer.write(f"{line} HTTP/1.1\r\n{headers}\r\n".encode() + text)
         head = await reader.readuntil(b"\r\n\r\n")
-        reply = json.loads(await reader.readexactly(int(re.search(rb"Content-Length: (\d+)", head)[1])))
+        reply = await reader.readexactly(int(re.search(rb"Content-Length: (\d+)", head)[1]))
         if b" 200 " not in head:
             sys.exit(f"{line}: {str(reply)[:500]}")
         self.idle.append((reader, writer))
-        return reply
+        return reply if kind == "xml" else json.loads(reply)
 
 
 def order():
@@ -57,8 +61,28 @@ def order():
     } | ({"authorisedBy": "creditor", "authorisationTimeout": 30} if options.bank else {})
 
 
+def transfer():
+    """The same order as a transaction of a pacs.008."""
+    number = next(numbers)
+    agent = ("<FinInstnId><ClrSysMmbId><ClrSysId><Prtry>SUANPAN</Prtry></ClrSysId><MmbId>{}</MmbId></ClrSysMmbId>"
+             "</FinInstnId>").format
+    return f"""<CdtTrfTxInf><PmtId><EndToEndId>E{number}</EndToEndId><TxId>{os.getpid()}-{number}</TxId>
+        <UETR>{uuid.uuid4()}</UETR></PmtId><IntrBkSttlmAmt Ccy="CNY">0.01</IntrBkSttlmAmt>
+        <IntrBkSttlmDt>{DATE}</IntrBkSttlmDt><ChrgBr>SLEV</ChrgBr><Dbtr><Nm>王秀英</Nm></Dbtr>
+        <DbtrAcct><Id><Othr><Id>62220001{number:08}</Id></Othr></Id></DbtrAcct><DbtrAgt>{agent(PAYER)}</DbtrAgt>
+        <CdtrAgt>{agent(PAYEE)}</CdtrAgt><Cdtr><Nm>Li Wei</Nm></Cdtr>
+        <CdtrAcct><Id><Othr><Id>62220002{number:08}</Id></Othr></Id></CdtrAcct>
+        <RmtInf><Ustrd>Invoice {number}</Ustrd></RmtInf></CdtTrfTxInf>"""
+
+
 async def pay(count):
-    """Returns the id of the last payment."""
+    """Returns the id of the last payment, unless it was a pacs.008."""
+    if options.pacs008 and count > 1:
+        message = document("pacs.008.001.08", "FIToFICstmrCdtTrf", [transfer() for _ in range(count)])
+        reply = await payer.call("POST /v1/iso20022?wait=60", message)
+        if len(re.findall(rb"<TxSts>AC", reply)) != count:
+            sys.exit(f"a payment is not accepted: {reply[:2000]}")
+        return None
     orders = [order() for _ in range(count)]
     if count == 1:
         payments = [await payer.call(f"PUT /v1/payments/{orders[0].pop('id')}?wait=60", orders[0])]
@@ -113,6 +137,22 @@ async def catch_up():
         await asyncio.sleep(0.02)
 
 
+async def read_all(cpu):
+    """Measures the payee's events and its statement."""
+    for form in "json", "iso20022":
+        before, count, after = cpu(), 0, ""
+        while count < 30_000 and (page := await bank.call(f"GET /v1/events?format={form}{after}"))["events"]:
+            count, after = count + len(page["events"]), f"&after={page['next']}"
+        print(f"{(cpu() - before) * 1e6 / count:6.1f} µs an event as {form}", flush=True)
+    window = json.loads(suanpan("window", "cut-off", "--json"))["window"]
+    suanpan("settle")
+    for form, entry in ("json", b'"ledgerId"'), ("csv", b",credit,"), ("camt.053", b"<Ntry>"):
+        before, address = cpu(), f"{ADDRESS}/v1/statements/{PAYEE}/{window}?format={form}"
+        with urllib.request.urlopen(address, context=bank.context) as reply:
+            count = reply.read().count(entry)
+        print(f"{(cpu() - before) * 1e6 / count:6.1f} µs a line of a statement as {form}", flush=True)
+
+
 async def measure():
     process = pathlib.Path(f"/proc/{json.loads(suanpan('cluster', 'status', '--json'))['gateways'][0]['pid']}")
 
@@ -136,11 +176,15 @@ async def measure():
         total += count
     for task in tasks:
         task.cancel()
+    if options.reads:
+        await read_all(cpu)
 
 
 parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
 parser.add_argument("--items", type=int, default=1, help="payments in a request")
 parser.add_argument("--bank", action="store_true", help="the payee reads its events, and approves each payment")
+parser.add_argument("--pacs008", action="store_true", help="with --items: the gateway stands in for the payee")
+parser.add_argument("--reads", action="store_true", help="also measure the reading of events and statements")
 parser.add_argument("--neighbour", action="store_true", help="a second caller sends five requests a second")
 parser.add_argument("--connections", type=int, help="of the payer; default: 64, or 3 with several items")
 parser.add_argument("--seconds", type=float, default=30)
@@ -151,6 +195,6 @@ if store := os.environ.get("SUANPAN_TEST_POSTGRES"):
         file.write(f"store: {json.dumps(store)}\n")
     suanpan("cluster", "down")
     suanpan("cluster", "up", "--detach")
-suanpan("gateway", "add", str(PAYEE), "--no-stand-in")
+suanpan("gateway", "add", str(PAYEE), "--stand-in" if options.pacs008 and not options.bank else "--no-stand-in")
 payer, bank, last_credit = Caller(PAYER), Caller(PAYEE), None
 asyncio.run(measure())

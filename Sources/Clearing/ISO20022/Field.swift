@@ -2,33 +2,48 @@ import SuanpanClearingModel
 import SuanpanText
 
 /// An element of a message that a bank has sent. Its methods check what they read, and throw `MessageError`.
-struct Field {
+final class Field {
     let element: XMLElement
+    private let parent: Field?
+    /// The path of a field without a parent. Otherwise its number in brackets, if it has siblings of its name.
+    private let label: String
+
+    init(element: XMLElement, path: String, in parent: Field? = nil) {
+        self.element = element
+        self.parent = parent
+        label = path
+    }
+
     /// For errors: `CdtTrfTxInf[2]/PmtId`.
-    let path: String
+    var path: String { parent.map { "\($0.path)/\(element.name)\(label)" } ?? label }
 
     func error(_ code: MessageError.Code, _ detail: String) -> MessageError { MessageError(code, detail, at: path) }
 
     /// All children with this name. One of another namespace is an error, because the next reader may take it.
     func all(_ name: String) throws -> [Field] {
         let found = element.children.filter { $0.name == name }
-        return try found.enumerated().map { index, child in
-            let field = Field(element: child, path: "\(path)/\(name)\(found.count > 1 ? "[\(index + 1)]" : "")")
-            guard child.namespace == nil else { throw field.error(.invalidFormat, "the namespace is wrong") }
-            return field
-        }
+        return try found.indices.map { try child(found[$0], label: found.count > 1 ? "[\($0 + 1)]" : "") }
     }
 
-    /// The descendant with this path. Each step may occur once, because the next reader may take the other one.
-    func optional(_ names: String...) throws -> Field? {
-        var field = self
-        for name in names {
-            let found = try field.all(name)
-            guard found.count <= 1 else { throw found[1].error(.invalidFormat, "this element may occur only once") }
-            guard let child = found.first else { return nil }
-            field = child
-        }
+    private func child(_ element: XMLElement, label: String) throws -> Field {
+        let field = Field(element: element, path: label, in: self)
+        guard element.namespace == nil else { throw field.error(.invalidFormat, "the namespace is wrong") }
         return field
+    }
+
+    /// The child with this name. It may occur once, because the next reader may take the other one.
+    func optional(_ name: String) throws -> Field? {
+        var found: XMLElement?
+        for element in element.children where element.name == name {
+            guard found == nil else { throw try all(name)[1].error(.invalidFormat, "this element may occur only once") }
+            found = element
+        }
+        return try found.map { try child($0, label: "") }
+    }
+
+    /// The descendant with this path.
+    func optional(_ name: String, _ rest: String...) throws -> Field? {
+        try rest.reduce(optional(name)) { try $0?.optional($1) }
     }
 
     func required(_ name: String) throws -> Field {
@@ -37,7 +52,8 @@ struct Field {
     }
 
     func text(limit: Int = 35) throws -> String {
-        guard (1...limit).contains(element.text.unicodeScalars.count) else {
+        guard (1...limit).contains(element.text.utf8.count) || (1...limit).contains(element.text.unicodeScalars.count)
+        else {
             throw error(.invalidContent, "give a text of 1 to \(limit) characters")
         }
         return element.text
@@ -60,6 +76,7 @@ struct Field {
 
     /// Numbers and dates may have whitespace around them.
     private var token: Substring {
+        if element.text.utf8.allSatisfy({ (0x21..<0x80).contains($0) }) { return element.text[...] }
         let words = element.text.split(whereSeparator: \.isWhitespace)
         return words.count == 1 ? words[0] : ""
     }

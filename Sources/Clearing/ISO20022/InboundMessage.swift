@@ -45,11 +45,9 @@ package struct InboundMessage: Sendable {
             let namespace = element.namespace ?? outer
             if element.name == "AppHdr" {
                 // An envelope may have its own element for the header's fields.
-                var header = element.in(element.children.first?.namespace ?? namespace)
-                for index in header.children.indices where header.children[index].namespace == header.namespace {
-                    header.children[index].namespace = nil
-                }
-                headers.append(header)
+                let inner = element.children.first?.namespace ?? namespace
+                headers.append(
+                    element.in(inner).with(children: element.children.map { $0.namespace == inner ? $0.in(nil) : $0 }))
             } else if namespace.hasPrefix(MessageType.namespacePrefix), element.name != "Document",
                 !namespace.hasPrefix(MessageType.namespacePrefix + "nvlp")
             {
@@ -78,9 +76,7 @@ package struct InboundMessage: Sendable {
         }
         guard body.name == type.body else { throw MessageError(.invalidFormat, "a \(type.name) is a \(type.body)") }
         try check(header, schemas)
-        var inner = body
-        inner.namespace = nil
-        try schemas?.validate(XMLElement("Document", [inner]).in(MessageType.namespacePrefix + definition))
+        try schemas?.validate(XMLElement("Document", [body.in(nil)]).in(MessageType.namespacePrefix + definition))
 
         let message = Field(element: body, path: body.name)
         if type == .recall || type == .resolution { return .recalls(try RecallStep.all(in: message, of: type)) }
@@ -129,7 +125,7 @@ package struct InboundMessage: Sendable {
     /// The transaction with what its group says about it. So it is the same in whichever message it is retried.
     private static func complete(_ field: Field, of type: MessageType, from group: Field) throws -> Field {
         let known = type.fields
-        for child in field.element.children where child.namespace != nil || !known.contains(child.name) {
+        for child in field.element.children where child.namespace != nil || known[child.name] == nil {
             throw field.error(.invalidFormat, "a \(type.name) has no field \(child.name.prefix(35)) here")
         }
         let inherited = try ["PmtTpInf", "IntrBkSttlmDt", "InstgAgt", "InstdAgt"].map { name -> XMLElement? in

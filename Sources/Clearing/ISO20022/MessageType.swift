@@ -58,8 +58,8 @@ package enum MessageType: String, Sendable {
         }
     }
 
-    /// The fields of a transaction that Suanpan passes on, in the order of the schema.
-    var fields: [String] { self == .creditTransfer ? Self.transferFields : Self.returnFields }
+    /// The fields of a transaction that Suanpan passes on, with their positions in the schema.
+    var fields: [String: Int] { self == .creditTransfer ? Self.transferFields : Self.returnFields }
 
     private static let transferFields = """
         PmtId PmtTpInf IntrBkSttlmAmt IntrBkSttlmDt SttlmPrty SttlmTmIndctn SttlmTmReq AccptncDtTm PoolgAdjstmntDt
@@ -67,19 +67,21 @@ package enum MessageType: String, Sendable {
         PrvsInstgAgt3Acct InstgAgt InstdAgt IntrmyAgt1 IntrmyAgt1Acct IntrmyAgt2 IntrmyAgt2Acct IntrmyAgt3
         IntrmyAgt3Acct UltmtDbtr InitgPty Dbtr DbtrAcct DbtrAgt DbtrAgtAcct CdtrAgt CdtrAgtAcct Cdtr CdtrAcct UltmtCdtr
         InstrForCdtrAgt InstrForNxtAgt Purp RgltryRptg Tax RltdRmtInf RmtInf SplmtryData
-        """.split(whereSeparator: \.isWhitespace).map(String.init)
+        """.positions
     private static let returnFields = """
         RtrId OrgnlGrpInf OrgnlInstrId OrgnlEndToEndId OrgnlTxId OrgnlUETR OrgnlClrSysRef OrgnlIntrBkSttlmAmt
         OrgnlIntrBkSttlmDt RtrdIntrBkSttlmAmt IntrBkSttlmDt SttlmPrty SttlmTmIndctn RtrdInstdAmt XchgRate CompstnAmt
         ChrgBr ChrgsInf ClrSysRef InstgAgt InstdAgt RtrChain RtrRsnInf OrgnlTxRef SplmtryData
-        """.split(whereSeparator: \.isWhitespace).map(String.init)
+        """.positions
 
     /// A transaction with some fields replaced or added.
     func transaction(_ base: [XMLElement], setting changes: [XMLElement?]) -> XMLElement {
         let changes = changes.compactMap { $0 }
         let all = base.filter { old in !changes.contains { $0.name == old.name } } + changes
-        let byName = Dictionary(grouping: all, by: \.name)
-        return XMLElement(transaction, fields.flatMap { byName[$0] ?? [] })
+        let placed = all.compactMap { [fields] element in fields[element.name].map { (position: $0, element: element) }
+        }
+        return XMLElement(
+            name: transaction, namespace: nil, children: placed.sorted { $0.position < $1.position }.map(\.element))
     }
 }
 
@@ -147,5 +149,12 @@ extension XMLElement {
     static func amount(_ path: String, _ units: some BinaryInteger, _ currency: CurrencyCode) -> XMLElement {
         let text = DecimalAmount.text(UInt128(units.magnitude), places: currency.places)
         return XMLElement(path, text, attributes: ["Ccy": currency.letters])
+    }
+}
+
+extension String {
+    /// The position of each of its words.
+    fileprivate var positions: [String: Int] {
+        Dictionary(uniqueKeysWithValues: zip(split(whereSeparator: \.isWhitespace).map(String.init), 0...))
     }
 }

@@ -24,9 +24,8 @@ package struct RecallStep: Sendable {
 
     static func all(in message: Field, of type: MessageType) throws -> [RecallStep] {
         let name = type == .recall ? "Undrlyg" : "CxlDtls"
-        var shared = message.element
-        shared.children.removeAll { $0.name == name || $0.name == "SplmtryData" }
-        let head = Field(element: shared, path: message.path)
+        let shared = message.element.children.filter { $0.name != name && $0.name != "SplmtryData" }
+        let head = Field(element: message.element.with(children: shared), path: message.path)
         try head.requireSmall()
         var transactions: [(field: Field, group: Field?)] = []
         for part in try message.all(name) {

@@ -205,7 +205,7 @@ extension Customer {
 
     private static func element(_ name: String, _ account: String) -> XMLElement {
         // The token of an account does not depend on spaces, hyphens and case either.
-        let compact = account.filter { $0 != " " && $0 != "-" }.uppercased()
+        let compact = String(decoding: account.utf8.filter { $0 != 0x20 && $0 != 0x2D }, as: UTF8.self).uppercased()
         if isIBAN(compact) { return XMLElement("\(name)/Id/IBAN", compact) }
         if let id = [account, compact].first(where: { (1...34).contains($0.unicodeScalars.count) }) {
             return XMLElement("\(name)/Id/Othr/Id", id)
@@ -216,9 +216,9 @@ extension Customer {
 
     /// Checks the form and the check digits of ISO 13616.
     static func isIBAN(_ text: String) -> Bool {
+        guard text.utf8.prefix(2).allSatisfy({ (65...90).contains($0) }) else { return false }
         let values = text.compactMap { Int(String($0), radix: 36) }
-        guard values.count == text.count, text.prefix(2).allSatisfy(\.isUppercase), (15...34).contains(values.count),
-            values[..<2].allSatisfy({ $0 >= 10 }),
+        guard values.count == text.count, (15...34).contains(values.count),
             values[2..<4].allSatisfy({ $0 < 10 }), (2...98).contains(10 * values[2] + values[3])
         else { return false }
         return (values[4...] + values[..<4]).reduce(0) { ($0 * ($1 < 10 ? 10 : 100) + $1) % 97 } == 1

@@ -122,7 +122,7 @@ package struct Booking: Sendable {
     }
 
     var element: XMLElement {
-        let codes = code.rawValue.split(separator: " ").map(String.init)
+        let codes = code.rawValue.utf8.split(separator: UInt8(ascii: " ")).map { String(Substring($0)) }
         let family = XMLElement("Fmly", [XMLElement("Cd", codes[1]), XMLElement("SubFmlyCd", codes[2])])
         let fields: [XMLElement?] = [
             isReversal ? XMLElement("RvslInd", "true") : nil, XMLElement("Sts/Cd", "BOOK"), .date("BookgDt/Dt", day),
@@ -134,7 +134,7 @@ package struct Booking: Sendable {
     }
 
     /// The entry's line in a camt.053.
-    package var text: String { (element.canonical ?? "") + "\n" }
+    package var text: String { element.line }
 }
 
 /// A camt.053 of a closed window, without its entries. It opens with 0, and closes with the sum of the entries.

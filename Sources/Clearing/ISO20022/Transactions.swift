@@ -76,10 +76,12 @@ package struct CreditTransfer: Sendable {
         amount = try field.required("IntrBkSttlmAmt").amount()
         day = try field.required("IntrBkSttlmDt").date()
         let agents = try (field.required("DbtrAgt"), field.required("CdtrAgt"))
-        sender = try Agent(field.optional("InstgAgt") ?? agents.0)
-        receiver = try Agent(field.optional("InstdAgt") ?? agents.1)
-        debtorAgent = (try? Agent(agents.0)) == sender ? nil : Agent(tolerating: agents.0)
-        creditorAgent = (try? Agent(agents.1)) == receiver ? nil : Agent(tolerating: agents.1)
+        let instructing = try field.optional("InstgAgt")
+        sender = try Agent(instructing ?? agents.0)
+        let instructed = try field.optional("InstdAgt")
+        receiver = try Agent(instructed ?? agents.1)
+        debtorAgent = instructing == nil || (try? Agent(agents.0)) == sender ? nil : Agent(tolerating: agents.0)
+        creditorAgent = instructed == nil || (try? Agent(agents.1)) == receiver ? nil : Agent(tolerating: agents.1)
         debtor = try Customer(field, role: "Dbtr")
         creditor = try Customer(field, role: "Cdtr")
         text = try field.optional("RmtInf")?.all("Ustrd").map { try $0.text(limit: 140) }.joined(separator: " ") ?? ""
@@ -212,11 +214,13 @@ package struct StatusEnquiry: Sendable {
 }
 
 extension XMLElement {
-    fileprivate func wrongIBAN(at path: @autoclosure () -> String) -> MessageError? {
-        if name == "IBAN", !Customer.isIBAN(text) {
-            return MessageError(.invalidAccount, "the form or the check digits are wrong", at: path())
-        }
-        for child in children { if let error = child.wrongIBAN(at: "\(path())/\(child.name)") { return error } }
+    fileprivate func wrongIBAN(at path: String) -> MessageError? {
+        wrongIBANPath.map { MessageError(.invalidAccount, "the form or the check digits are wrong", at: path + $0) }
+    }
+
+    private var wrongIBANPath: String? {
+        if name == "IBAN", !Customer.isIBAN(text) { return "" }
+        for child in children { if let rest = child.wrongIBANPath { return "/\(child.name)\(rest)" } }
         return nil
     }
 

@@ -1,69 +1,76 @@
 import CSuanpanLibXML2
 
-/// An element of an XML document, as messages of banks have them: with a text or with other elements. libxml2 reads and
-/// writes the documents.
+/// An element of an XML document, as messages of banks have them: with a text or with other elements.
 ///
-/// It has no prefixes, comments or whitespace between elements. So all spellings of an element are equal.
-package struct XMLElement: Hashable, Sendable {
+/// It has no prefixes, comments or whitespace between elements. So all spellings of an element are equal. It is a class
+/// because messages are put together from parts of others, and a struct would be dear to copy.
+package final class XMLElement: Equatable, Sendable {
     struct Attribute: Hashable {
         var name: String
         var namespace: String?
         var value: String
     }
 
-    var name: String
+    let name: String
     /// `nil` = the element has its parent's namespace.
-    var namespace: String?
-    var attributes: [Attribute] = []
-    var text = ""
-    var children: [XMLElement] = []
+    let namespace: String?
+    let attributes: [Attribute]
+    let text: String
+    let children: [XMLElement]
+
+    init(name: String, namespace: String?, attributes: [Attribute] = [], text: String = "", children: [XMLElement] = [])
+    {
+        self.name = name
+        self.namespace = namespace
+        self.attributes = attributes
+        self.text = text
+        self.children = children
+    }
 
     /// - Parameter path: a name, or nested names as in `Id/Othr/Id`. The last one gets the text.
-    package init(_ path: String, _ text: String, attributes: [String: String] = [:]) {
-        self.init(path) {
-            $0.text = text
-            $0.attributes = attributes.map { Attribute(name: $0.key, value: $0.value) }.sorted { $0.name < $1.name }
-        }
+    package convenience init(_ path: String, _ text: String, attributes: KeyValuePairs<String, String> = [:]) {
+        let attributes = attributes.map { Attribute(name: $0.key, value: $0.value) }.sorted { $0.name < $1.name }
+        self.init(path: path, attributes: attributes, text: text, children: [])
     }
 
     /// Leaves out the children that are `nil`.
-    package init(_ path: String, _ children: [XMLElement?]) {
-        self.init(path) { $0.children = children.compactMap { $0 } }
+    package convenience init(_ path: String, _ children: [XMLElement?]) {
+        var present: [XMLElement] = []
+        present.reserveCapacity(children.count)
+        for case let child? in children { present.append(child) }
+        self.init(path: path, attributes: [], text: "", children: present)
     }
 
-    init(name: String, namespace: String?) {
-        self.name = name
-        self.namespace = namespace
-    }
-
-    private init(_ path: String, innermost fill: (inout XMLElement) -> Void) {
-        guard let slash = path.utf8.firstIndex(of: UInt8(ascii: "/")) else {
-            name = path
-            fill(&self)
-            return
+    private convenience init(path: String, attributes: [Attribute], text: String, children: [XMLElement]) {
+        var path = path
+        let steps = path.withUTF8 { bytes -> (first: String, rest: String)? in
+            func text(_ part: Slice<UnsafeBufferPointer<UInt8>>) -> String {
+                String(decoding: UnsafeBufferPointer(rebasing: part), as: UTF8.self)
+            }
+            return bytes.firstIndex(of: UInt8(ascii: "/")).map { (text(bytes[..<$0]), text(bytes[($0 + 1)...])) }
         }
-        name = String(path[..<slash])
-        children = [XMLElement(String(path[slash...].dropFirst()), innermost: fill)]
+        if let steps {
+            let inner = XMLElement(path: steps.rest, attributes: attributes, text: text, children: children)
+            self.init(name: steps.first, namespace: nil, children: [inner])
+        } else {
+            self.init(name: path, namespace: nil, attributes: attributes, text: text, children: children)
+        }
+    }
+
+    package static func == (left: XMLElement, right: XMLElement) -> Bool {
+        (left.name, left.namespace, left.text) == (right.name, right.namespace, right.text)
+            && left.attributes == right.attributes && left.children == right.children
     }
 
     /// The first child with this name.
     subscript(name: String) -> XMLElement? { children.first { $0.name == name && $0.namespace == nil } }
 
-    package func `in`(_ namespace: String) -> XMLElement {
-        var element = self
-        element.namespace = namespace
-        return element
+    package func `in`(_ namespace: String?) -> XMLElement {
+        XMLElement(name: name, namespace: namespace, attributes: attributes, text: text, children: children)
     }
 
-    /// The document in UTF-8, with this element outermost. The same element always gives the same bytes.
-    package var document: String {
-        withDocument { document in
-            var bytes = UnsafeMutablePointer<xmlChar>?.none
-            var count = Int32(0)
-            xmlDocDumpFormatMemoryEnc(document, &bytes, &count, "UTF-8", 1)
-            defer { suanpan_xml_free(bytes) }
-            return bytes.map { String(cString: $0) } ?? ""
-        }
+    func with(children: [XMLElement]) -> XMLElement {
+        XMLElement(name: name, namespace: namespace, attributes: attributes, text: text, children: children)
     }
 
     /// Exclusive canonical XML. `nil` = there is none, because a namespace is no absolute URI.
@@ -108,10 +115,10 @@ package struct XMLElement: Hashable, Sendable {
     }
 
     /// The namespace of `xml:lang`, which no document may declare.
-    private static let ownNamespace = "http://www.w3.org/XML/1998/namespace"
+    static let ownNamespace = "http://www.w3.org/XML/1998/namespace"
 
     /// XML has no way to write most control characters, and libxml2 does not check them. They become U+FFFD.
-    private static func writable(_ text: String) -> String {
+    static func writable(_ text: String) -> String {
         guard text.utf8.contains(where: { $0 < 0x20 || $0 == 0xEF }) else { return text }
         let scalars = text.unicodeScalars.map { scalar -> Unicode.Scalar in
             switch scalar.value {

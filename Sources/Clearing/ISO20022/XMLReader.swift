@@ -8,7 +8,7 @@ extension XMLElement {
     ///
     /// - Parameter charset: the encoding that the transport states.
     /// - Throws: `MessageError`.
-    package init(reading bytes: [UInt8], charset: String? = nil) throws {
+    package convenience init(reading bytes: [UInt8], charset: String? = nil) throws {
         guard bytes.count <= Self.maximumBytes else {
             throw MessageError(.tooLarge, "a message has at most \(Self.maximumBytes >> 20) MiB")
         }
@@ -20,7 +20,10 @@ extension XMLElement {
             signs = byte == UInt8(ascii: "<") ? 0 : byte == UInt8(ascii: "=") ? signs + 1 : signs
             guard signs <= 256 else { throw MessageError(.invalidFormat, "an element has too many attributes") }
         }
-        self = try XMLReader().read(bytes)
+        let root = try XMLReader().read(bytes)
+        self.init(
+            name: root.name, namespace: root.namespace, attributes: root.attributes, text: root.text,
+            children: root.children)
     }
 
     private static func utf8(_ bytes: [UInt8], charset: String?) throws -> [UInt8] {
@@ -52,9 +55,21 @@ private final class XMLReader {
     private static let limits = (depth: 40, elements: 200_000, namespaces: 128)
 
     private var parser: xmlParserCtxtPtr!
-    /// The elements that have begun and not ended, each with its namespace, and the number of namespace declarations
-    /// that it and its ancestors have. libxml2 may search all of those for each prefix.
-    private var open: [(element: XMLElement, namespace: String, declarations: Int)] = []
+    /// An element that has begun and not ended.
+    private struct Open {
+        let name, namespace: String
+        let attributes: [XMLElement.Attribute]
+        /// The namespace declarations of it and its ancestors. libxml2 may search all of those for each prefix.
+        let declarations: Int
+        /// Where its text begins in `texts`, and its children in `ended`.
+        let textStart, firstChild: Int
+    }
+
+    private var open: [Open] = []
+    private var texts: [UInt8] = []
+    private var ended: [XMLElement] = []
+    /// The namespace of the last element. libxml2 keeps one copy of each.
+    private var lastNamespace: (address: UnsafePointer<xmlChar>?, text: String) = (nil, "")
     private var root: XMLElement?
     private var count = 0
     private var failure: MessageError?
@@ -96,7 +111,7 @@ private final class XMLReader {
         }
         handler.startElementNs = { reader, name, _, namespace, declared, _, count, _, attributes in
             XMLReader.of(reader).begin(
-                String(cString: name!), in: namespace.map { String(cString: $0) } ?? "", declaring: Int(declared),
+                String(cString: name!), in: namespace, declaring: Int(declared),
                 attributes: UnsafeBufferPointer(start: attributes, count: Int(count) * 5))
         }
         handler.endElementNs = { reader, _, _, _ in XMLReader.of(reader).end() }
@@ -129,9 +144,11 @@ private final class XMLReader {
 
     /// - Parameter attributes: five pointers for each: name, prefix, namespace, and start and end of the value.
     private func begin(
-        _ name: String, in namespace: String, declaring newDeclarations: Int,
+        _ name: String, in address: UnsafePointer<xmlChar>?, declaring newDeclarations: Int,
         attributes: UnsafeBufferPointer<UnsafePointer<xmlChar>?>
     ) {
+        if address != lastNamespace.address { lastNamespace = (address, address.map { String(cString: $0) } ?? "") }
+        let namespace = lastNamespace.text
         count += 1
         let limits = Self.limits
         if open.count == limits.depth { fail("elements are nested deeper than \(limits.depth)") }
@@ -141,7 +158,7 @@ private final class XMLReader {
             fail("the namespaces are too many, or too long")
         }
         guard failure == nil else { return }
-        var element = XMLElement(name: name, namespace: namespace == open.last?.namespace ?? "" ? nil : namespace)
+        var all: [XMLElement.Attribute] = []
         for index in stride(from: 0, to: attributes.count, by: 5) {
             let space = attributes[index + 2].map { String(cString: $0) }
             if space?.utf8.count ?? 0 > 256 { return fail("a namespace is too long") }
@@ -152,24 +169,33 @@ private final class XMLReader {
             var value = String(decoding: UnsafeBufferPointer(start: start, count: end - start), as: UTF8.self)
             // Unless it substitutes entities, libxml2 leaves this one reference.
             if value.utf8.contains(UInt8(ascii: "&")) { value.replace("&#38;", with: "&") }
-            element.attributes.append(.init(name: String(cString: attributes[index]!), namespace: space, value: value))
+            all.append(.init(name: String(cString: attributes[index]!), namespace: space, value: value))
         }
-        element.attributes.sort { ($0.namespace ?? "", $0.name) < ($1.namespace ?? "", $1.name) }
-        open.append((element, namespace, declarations))
+        if all.count > 1 { all.sort { ($0.namespace ?? "", $0.name) < ($1.namespace ?? "", $1.name) } }
+        open.append(
+            Open(
+                name: name, namespace: namespace, attributes: all, declarations: declarations, textStart: texts.count,
+                firstChild: ended.count))
     }
 
     private func append(_ text: UnsafePointer<xmlChar>?, count: Int) {
-        guard failure == nil, !open.isEmpty else { return }
-        open[open.count - 1].element.text += String(
-            decoding: UnsafeBufferPointer(start: text, count: count), as: UTF8.self)
+        if failure == nil, !open.isEmpty { texts += UnsafeBufferPointer(start: text, count: count) }
     }
 
     private func end() {
-        guard failure == nil, var element = open.popLast()?.element else { return }
-        let isBlank = element.text.utf8.allSatisfy { $0 <= 0x20 }
-        if !element.children.isEmpty, !isBlank { return fail("an element has both text and elements") }
+        guard failure == nil, let last = open.popLast() else { return }
+        let hasChildren = ended.count > last.firstChild
+        let isBlank = texts[last.textStart...].allSatisfy { $0 <= 0x20 }
+        if hasChildren, !isBlank { return fail("an element has both text and elements") }
         // Indentation is no content, also in an element without children.
-        if isBlank, !element.children.isEmpty || element.text.utf8.contains(0x0A) { element.text = "" }
-        if open.isEmpty { root = element } else { open[open.count - 1].element.children.append(element) }
+        let isIndentation = isBlank && (hasChildren || texts[last.textStart...].contains(0x0A))
+        let element = XMLElement(
+            name: last.name, namespace: last.namespace == open.last?.namespace ?? "" ? nil : last.namespace,
+            attributes: last.attributes,
+            text: isIndentation ? "" : String(decoding: texts[last.textStart...], as: UTF8.self),
+            children: hasChildren ? ended[last.firstChild...].map(\.self) : [])
+        texts.removeLast(texts.count - last.textStart)
+        ended.removeLast(ended.count - last.firstChild)
+        if open.isEmpty { root = element } else { ended.append(element) }
     }
 }

@@ -14,7 +14,7 @@ public struct CurrencyCode: Hashable, Sendable {
     }
 
     public init?(letters: String) {
-        guard let known = Self.all.first(where: { $0.letters == letters }) else { return nil }
+        guard let known = Self.byLetters[letters] else { return nil }
         self = known
     }
 
@@ -24,6 +24,7 @@ public struct CurrencyCode: Hashable, Sendable {
         self.places = places
     }
 
+    private static let byLetters = Dictionary(all.map { ($0.letters, $0) }) { first, _ in first }
     private static let all =
         read(withoutCents, places: 0) + read(withCents, places: 2) + read(withThreePlaces, places: 3)
 

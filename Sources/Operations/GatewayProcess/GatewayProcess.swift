@@ -70,6 +70,13 @@ package struct GatewayProcess: Sendable {
         }
     }
 
+    /// Connects to the store that a gateway would use, and says so.
+    package static func checkStore(_ given: String?, of workspace: Workspace) throws -> String {
+        guard let url = try given ?? workspace.gatewayFile().store else { return "the store is SQLite" }
+        do { _ = try PostgreSQL(url: url, setUp: []) } catch { throw Failure.configuration("\(error)") }
+        return "PostgreSQL accepts the gateway"
+    }
+
     private func serve(_ file: GatewayFile, log: Logger, ready: @escaping @Sendable (String) -> Void) async throws {
         let topology = try TopologyFile.topology(path: workspace.topologyFile)
         var roster = GatewayRoster(workspace, topology)
@@ -94,7 +101,8 @@ package struct GatewayProcess: Sendable {
             try StoreVersion.check([location, inbox] + (file.exchange.map { [workspace.path($0.file)] } ?? []))
             return Gateway(
                 members: members, reader: reader, key: try workspace.accountKey(),
-                messages: try MessageStore(location: location, share: file.messageGiBPerDay << 30),
+                messages: try MessageStore(
+                    location: location, share: file.messageGiBPerDay << 30, isUpgraded: file.storeVersion > 1),
                 inbox: try Inbox(path: inbox, topology: topology),
                 schemas: try schemas.map(Schemas.init(folder:)), exchange: exchange, cardNetworks: file.cardNetworks,
                 hasTestAccounts: isSupervised,

@@ -115,8 +115,13 @@ extension HTTPResponse {
     }
 
     init(json value: some JSONWritable, type: String = "application/json", status: HTTPResponseStatus = .ok) {
-        self.init(bytes: JSONWriter.bytes(value), type: type, status: status)
+        var body = ByteBuffer()
+        JSONWriter.write(value) {
+            body.reserveCapacity($0.count + 1)
+            body.writeBytes(UnsafeRawBufferPointer($0))
+        }
         body.writeString("\n")
+        self.init(body, type: type, status: status)
     }
 
     init(bytes: [UInt8], type: String = "application/json", status: HTTPResponseStatus = .ok) {

@@ -124,7 +124,7 @@ extension Gateway {
         "PUT /v1/exchanges/*": Route(query: ["wait", "confirmNew"]) { try await $0.exchanges.payExchange($1) },
         "GET /v1/exchanges/*": Route { try await $0.exchanges.showExchange($1) },
 
-        "POST /v1/statements/*/*/reconciliation": Route(query: ["partial"], bodyLimit: 8 << 20, kind: .statement) {
+        "POST /v1/statements/*/*/reconciliation": Route(query: ["partial"], bodyLimit: 128 << 20, kind: .statement) {
             try await $0.statements.reconcile($1)
         },
         "POST /v1/batches": Route(

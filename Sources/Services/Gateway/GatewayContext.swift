@@ -28,6 +28,7 @@ final class GatewayContext: Sendable {
     let lastOpenDay = Mutex(BusinessDay.none)
     /// The payments of the bulk requests in progress, and the transactions of ISO 20022 messages.
     let transactions = ItemQuota("transactions")
+    let askedBanks = AskedBanks()
 
     init(
         members: [ParticipantID: Member], reader: SuanpanClient, key: AccountKey, messages: MessageStore, inbox: Inbox,

@@ -49,13 +49,15 @@ extension Batch {
 
     /// Whether a spreadsheet may take the text for a number or a date, as it does with `0042`, `1-2` and `DEC-26`.
     private static func isFragile(_ text: String) -> Bool {
-        let bare = text.drop { "' .,($".contains($0) }
-        if String(text.drop { $0 == "'" }).spoilage != nil { return true }
         // A spreadsheet leaves a plain number of up to 11 digits unchanged, so it needs no protecting apostrophe.
-        if text.count <= 11, let number = UInt64(text), String(number) == text { return false }
-        guard bare.contains(where: \.isNumber) else { return false }
-        return bare.first?.isNumber == true || months.contains { bare.prefix(3).lowercased() == $0 }
+        if text.utf8.allSatisfy({ (0x30...0x39).contains($0) }) {
+            return text.utf8.count > 11 || text.utf8.count > 1 && text.utf8.first == 0x30
+        }
+        if String(text.drop { $0 == "'" }).spoilage != nil { return true }
+        let bare = text.drop { ["'", " ", ".", ",", "(", "$"].contains($0) }
+        let start = bare.prefix(3).lowercased()
+        return bare.first?.isNumber == true || months.contains(start) && bare.contains(where: \.isNumber)
     }
 
-    private static let months = "jan feb mar apr may jun jul aug sep oct nov dec".split(separator: " ")
+    private static let months = "jan feb mar apr may jun jul aug sep oct nov dec".split(separator: " ").map(String.init)
 }

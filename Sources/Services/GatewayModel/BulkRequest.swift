@@ -24,7 +24,7 @@ package struct BulkRequest {
                 guard json.count <= Message.maximumBytes else {
                     throw Problem(.tooLarge, "an item has at most \(Message.maximumBytes.grouped) bytes")
                 }
-                var fields = try Fields(json: Array(json))
+                var fields = try Fields(json: json)
                 guard let id = fields.id("id") else { throw Problem(.malformed, pointer: "#/id", PaymentID.advice) }
                 body = Result { () throws(Problem) in try Body(checking: &fields) }
                 self.id = .success(id)
@@ -62,9 +62,12 @@ package struct BulkRequest {
         var start = 0
         var isInString = false
         var isEscaped = false
-        for (at, byte) in bytes.enumerated() {
+        let bytes = bytes
+        for at in bytes.indices {
+            let byte = bytes[at]
             let sign = Unicode.Scalar(byte)
-            if isInString, !isEscaped, depth >= 2, sign != "\"", sign != "\\" { continue }
+            // Most bytes are in an item, and change nothing.
+            if depth >= 2, !isEscaped, sign != "\"", isInString ? sign != "\\" : depth > 2 && sign < "[" { continue }
             let before = depth
             if isInString {
                 isInString = isEscaped || sign != "\""

@@ -10,7 +10,7 @@ package protocol RequestBody {
 extension RequestBody {
     /// - Throws: `malformed` if the bytes are no JSON object; `invalid` with each field that is wrong or unknown.
     package init(json: some Collection<UInt8>) throws(Problem) {
-        var fields = try Fields(json: Array(json))
+        var fields = try Fields(json: Array(json)[...])
         try self.init(checking: &fields)
     }
 
@@ -50,42 +50,36 @@ extension UInt32: FieldValue {
 package struct Fields {
     fileprivate static let shownErrors = 20
 
-    /// An object has few fields, so a search is quicker than the hash of a name.
-    private var values: [(name: String, value: JSONValue, isKnown: Bool)]
+    private let values: JSONObject
     private let path: String
     private var known: [String] = []
+    /// How many of the known fields the object has.
+    private var knownCount = 0
     private var required: [String] = []
     private var errors: [Problem.Field] = []
 
-    init(json: [UInt8]) throws(Problem) {
-        let value: JSONValue
-        do { value = try JSONValue(json) } catch { throw Problem(.malformed, "the body is no JSON: \(error)") }
-        guard let fields = Fields(value, path: "#") else { throw Problem(.malformed, "the body is no JSON object") }
-        self = fields
+    init(json: ArraySlice<UInt8>) throws(Problem) {
+        let object: JSONObject?
+        do { object = try JSONObject(json) } catch { throw Problem(.malformed, "the body is no JSON: \(error)") }
+        guard let object else { throw Problem(.malformed, "the body is no JSON object") }
+        self.init(object, path: "#")
     }
 
-    /// `nil` if the value is no object.
-    fileprivate init?(_ value: JSONValue, path: String) {
-        guard case .object(let values) = value else { return nil }
-        self.values = values.map { ($0, $1, false) }
+    private init(_ values: JSONObject, path: String) {
+        self.values = values
         self.path = path
         known.reserveCapacity(16)
     }
 
     /// A field that is `null` counts as absent, because generated clients write their empty fields so.
-    package func has(_ name: String) -> Bool {
-        values.contains { if case .null = $0.value { false } else { $0.name == name } }
-    }
+    package func has(_ name: String) -> Bool { values.isNull(name) == false }
 
-    /// Notes that the object may have this field, and returns it unless it is absent.
-    private mutating func take(_ name: String) -> JSONValue? {
+    /// Notes that the object may have this field, and returns whether it has.
+    private mutating func take(_ name: String) -> Bool {
+        let isNull = values.isNull(name)
+        if isNull != nil, !known.contains(name) { knownCount += 1 }
         known.append(name)
-        guard let at = values.firstIndex(where: { $0.name.utf8.count == name.utf8.count && $0.name == name }) else {
-            return nil
-        }
-        values[at].isKnown = true
-        if case .null = values[at].value { return nil }
-        return values[at].value
+        return isNull == false
     }
 
     package mutating func refuse(_ name: String, _ detail: String) {
@@ -106,25 +100,27 @@ package struct Fields {
     package mutating func value<Raw: FieldValue, Value>(
         _ name: String, _ form: @autoclosure () -> String, _ read: (Raw) -> Value?
     ) -> Value? {
-        guard let json = take(name) else { return nil }
-        let value = Raw(json: json).flatMap(read)
+        guard take(name) else { return nil }
+        let value = values[name].flatMap(Raw.init(json:)).flatMap(read)
         if value == nil { refuse(name, "give \(form())") }
         return value
     }
 
     package mutating func object<Body: RequestBody>(_ name: String) -> Body? {
-        guard let json = take(name) else { return nil }
-        guard var fields = Fields(json, path: "\(path)/\(name)") else {
+        guard take(name) else { return nil }
+        guard let object = values.object(name) else {
             refuse(name, "give an object")
             return nil
         }
+        var fields = Fields(object, path: "\(path)/\(name)")
         let body = Body(&fields)
         errors += fields.finish()
         return body
     }
 
     fileprivate mutating func finish() -> [Problem.Field] {
-        for (number, name) in values.compactMap({ $0.isKnown ? nil : $0.name }).sorted().enumerated() {
+        if knownCount == values.count { return errors }
+        for (number, name) in values.names.filter({ !known.contains($0) }).sorted().enumerated() {
             // A request may have a thousand objects with a thousand wrong names, and each search takes long.
             let meant = number > 2 || name.utf8.count > 24 ? nil : Spelling(name).closest(of: known) { $0 }
             refuse(name, "there is no such field" + (meant.map { ": did you mean '\($0)'?" } ?? ""))

@@ -214,7 +214,7 @@ extension Message: RequestBody, JSONWritable {
 
     package func write(to json: inout JSONWriter) {
         json.object { json in
-            json.field("amount", String(amount))
+            json.field("amount", Digits(amount))
             json.field("bill", bill)
             json.field("creditor", creditor)
             json.field("currency", currency.letters)

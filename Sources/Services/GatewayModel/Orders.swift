@@ -80,23 +80,6 @@ package struct PaymentOrder: Sendable {
     }
 }
 
-/// How many authorisation requests each bank gets from one HTTP request, in any format.
-package struct RequestCounts {
-    private var counts: [ParticipantID: Int] = [:]
-
-    package init() {}
-
-    package mutating func add(_ bank: ParticipantID?) { if let bank { counts[bank, default: 0] += 1 } }
-
-    /// The timeout of each of the bank's requests: its usual second, and 30 ms for each other request. `zero` leaves
-    /// it at the bank's own response timeout. A retry in another request is the same payment, because the timeout is
-    /// no part of the message or of the record's body.
-    package func timeout(of bank: ParticipantID?) -> Duration {
-        guard let bank, let count = counts[bank], count > 1 else { return .zero }
-        return .seconds(1) + .milliseconds(30 * (count - 1))
-    }
-}
-
 extension PaymentID {
     /// The payer as the message has it. A retry may say or leave out the participant, which the id says anyway.
     func customer(_ debtor: Party?) throws -> Party? {

@@ -29,16 +29,17 @@ package struct PaymentID: Hashable, Sendable, CustomStringConvertible {
         _ text: String, debtor: ParticipantID, instructing: ParticipantID, day: BusinessDay, reference: String
     ) {
         description = text
-        let bytes = Array(reference.utf8)
+        let bytes = reference.utf8
         guard debtor != .none, instructing != .none, (1...36).contains(bytes.count),
             bytes.allSatisfy({ (0x20...0x7E).contains($0) }), bytes.first != 0x20, bytes.last != 0x20
         else { return nil }
+        var reference = reference
         let sequence: UInt64
-        if let number = UInt64(reference), number < 1 << 47, String(number) == reference {
+        if let number = reference.withUTF8({ Self.number($0[...]) }), number < 1 << 47 {
             sequence = number
             check = nil
         } else {
-            let digest = Digest(of: bytes)
+            let digest = reference.withUTF8 { Digest(of: UnsafeRawBufferPointer($0)) }
             sequence = digest.word(0) >> 17
             check = digest.word(1)
         }
@@ -49,20 +50,32 @@ package struct PaymentID: Hashable, Sendable, CustomStringConvertible {
     /// `nil` if the text does not have ``form``.
     package init?(_ text: String) {
         var text = text
-        let parts = text.withUTF8 { bytes in
-            bytes.split(separator: UInt8(ascii: "-"), maxSplits: 3, omittingEmptySubsequences: false)
-                .map { String(decoding: UnsafeBufferPointer(rebasing: $0), as: UTF8.self) }
+        let parts = text.withUTF8 { bytes -> (UInt32, UInt32, Int, String)? in
+            var rest = bytes[...]
+            func next() -> UInt32? {
+                guard let end = rest.firstIndex(of: UInt8(ascii: "-")) else { return nil }
+                defer { rest = rest[(end + 1)...] }
+                return Self.number(rest[..<end]).flatMap { UInt32(exactly: $0) }
+            }
+            guard let debtor = next(), let instructing = next(), let date = next() else { return nil }
+            return (
+                debtor, instructing, Int(date), String(decoding: UnsafeBufferPointer(rebasing: rest), as: UTF8.self)
+            )
         }
-        // One id has one text. Otherwise a retry with a leading zero would have another message.
-        guard parts.count == 4, let debtor = UInt32(parts[0]), let instructing = UInt32(parts[1]),
-            parts[0] == String(debtor), parts[1] == String(instructing), let date = Int(parts[2]),
-            parts[2].utf8.count == 8,
-            let day = BusinessDay(year: date / 10_000, month: date / 100 % 100, day: date % 100),
-            parts[2] == day.compactText
+        guard let (debtor, instructing, date, reference) = parts,
+            let day = BusinessDay(year: date / 10_000, month: date / 100 % 100, day: date % 100)
         else { return nil }
         self.init(
-            text, debtor: ParticipantID(debtor), instructing: ParticipantID(instructing), day: day,
-            reference: parts[3])
+            text, debtor: ParticipantID(debtor), instructing: ParticipantID(instructing), day: day, reference: reference
+        )
+    }
+
+    /// Up to 19 digits without a leading zero. One id has one text, or a retry could have another message.
+    private static func number(_ digits: Slice<UnsafeBufferPointer<UInt8>>) -> UInt64? {
+        guard (1...19).contains(digits.count), digits.count == 1 || digits.first != 0x30,
+            digits.allSatisfy({ (0x30...0x39).contains($0) })
+        else { return nil }
+        return digits.reduce(0) { 10 * $0 + UInt64($1 - 0x30) }
     }
 
     /// The cluster's own id. It also stands for each text with this sequence.

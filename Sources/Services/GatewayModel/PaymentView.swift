@@ -131,11 +131,10 @@ extension PaymentView {
         func customer(_ party: Party?, _ token: UInt64) -> Customer {
             Customer(name: party?.name, account: party?.account, token: token)
         }
-        let message = message
         var details = PaymentDetails(
-            debtor: customer(message?.debtor, record.debtorAccount),
-            creditor: customer(message?.creditor, record.creditorAccount), text: message?.text)
-        details.bill = message?.bill
+            debtor: customer(shared?.value.debtor, record.debtorAccount),
+            creditor: customer(shared?.value.creditor, record.creditorAccount), text: shared?.value.text)
+        details.bill = shared?.value.bill
         details.declineReason = declineReason
         switch record.product {
         case .payment:
@@ -149,7 +148,7 @@ extension PaymentView {
             details.debtor.accountToken = nil
         default: break
         }
-        if let xml = message?.iso20022 { details.add(xml: xml, of: record, reference: id.reference) }
+        if let xml = shared?.value.iso20022 { details.add(xml: xml, of: record, reference: id.reference) }
         // The sender of a refund must not say whose money comes back.
         if record.kind == .refund, let paid = verifiedOriginal?.details {
             details.debtor = paid.creditor
@@ -202,7 +201,7 @@ extension PaymentView: JSONWritable {
         json.object { json in
             json.field("id", id)
             // Only the message has a text reference. Without it, the same payment has another `id`.
-            json.field("ledgerId", record.id.description)
+            json.field("ledgerId", record.id)
             writeOutcome(to: &json)
             // The record of a cancelled id has no other field.
             guard let kind = record.kind, kind != .queryOrVoid else { return }
@@ -229,7 +228,7 @@ extension PaymentView: JSONWritable {
 
     private func writeDetails(to json: inout JSONWriter) {
         let details = details
-        json.field("amount", String(record.amount))
+        json.field("amount", Digits(record.amount))
         json.field("currency", Money.letters(record.currency))
         json.field("debtor", Side(record.id.debtor, details.debtor))
         json.field("creditor", Side(record.creditor, details.creditor))
@@ -243,7 +242,7 @@ extension PaymentView: JSONWritable {
         json.field("endToEndId", details.identification?.endToEnd)
         json.field("transactionId", details.identification?.transaction)
         json.field("authorisedBy", record.authorisedBy.name)
-        json.field("resumes", message?.resumes)
+        json.field("resumes", shared?.value.resumes)
         json.field("digest", record.messageDigest?.description)
         if !acceptedRefunds.isEmpty {
             let refunds = acceptedRefunds.map {

@@ -49,7 +49,7 @@ package struct Binding: Sendable {
                     new[name] = binding
                 }
             }
-            for part in Array(new).parts(of: MessageStore.rowsOfStatement) {
+            for part in Array(new).parts(of: database.listLength / 3) {
                 let rows = (0..<part.count).map { "(\(MessageStore.list(3, from: 1 + 3 * $0)))" }
                 try database.run(
                     """
@@ -63,7 +63,7 @@ package struct Binding: Sendable {
 
     static func select(_ names: [[UInt8]], from database: any Database) throws -> Values {
         var values = Values()
-        for part in names.parts(of: MessageStore.rowsOfStatement) {
+        for part in names.parts(of: database.listLength) {
             let statement = "SELECT name, value FROM bindings WHERE name IN (\(MessageStore.list(part.count, from: 1)))"
             for row in try database.run(statement, part.map(Value.bytes)) { values[row[0].bytes] = row[1].bytes }
         }
@@ -80,4 +80,9 @@ package struct Binding: Sendable {
             }
         }
     }
+}
+
+extension Database {
+    /// The parameters of one statement. SQLite keeps a short one compiled, and PostgreSQL saves round trips.
+    fileprivate var listLength: Int { self is SQLite ? 15 : 3 * MessageStore.rowsOfStatement }
 }

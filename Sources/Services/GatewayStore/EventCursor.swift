@@ -64,15 +64,19 @@ extension PaymentNotification {
     var position: UInt64 { decision.index << 16 | UInt64(decision.slot) }
 
     /// The participants to whom a node sends this line, with all filters (docs/reference/protocol.md, "Subscriptions").
-    var recipients: Set<ParticipantID> {
+    func forEachRecipient(_ body: (ParticipantID) throws -> Void) rethrows {
         let debtor = payment.id.debtor
-        let instructing = payment.id.instructing
-        switch decision.outcome {
-        case .accepted: return [debtor, payment.creditor, instructing]
-        case .noted where payment.kind == .notice: return [instructing, payment.creditor]
-        case .reserved: return [debtor, payment.authoriser ?? debtor]
-        default:
-            return payment.act?.isEnd == true ? [debtor, payment.authoriser ?? debtor, instructing] : [instructing]
-        }
+        let sender = payment.id.instructing
+        let (first, second, third) =
+            switch decision.outcome {
+            case .accepted: (debtor, payment.creditor, sender)
+            case .noted where payment.kind == .notice: (sender, payment.creditor, sender)
+            case .reserved: (debtor, payment.authoriser ?? debtor, debtor)
+            case _ where payment.act?.isEnd == true: (debtor, payment.authoriser ?? debtor, sender)
+            default: (sender, sender, sender)
+            }
+        try body(first)
+        if second != first { try body(second) }
+        if third != first, third != second { try body(third) }
     }
 }

@@ -288,19 +288,6 @@ package final class Inbox: Sendable {
         return requests
     }
 
-    /// The participant's events of any day and debtor that have one of these sequences.
-    package func lines(of participant: ParticipantID, sequences: [UInt64]) async throws -> [PaymentNotification] {
-        let statement = "SELECT line FROM events INDEXED BY sequences WHERE participant = $1 AND sequence = $2"
-        var lines: [PaymentNotification] = []
-        for part in Set(sequences).filter({ $0 <= TransactionID.maximumSequence }).sorted().parts(of: 100) {
-            lines += try await run { file in
-                try part.flatMap { try file.database.run(statement, Value(participant.rawValue), Value($0)) }
-                    .map { try InboxFile.line($0[0]) }
-            }
-        }
-        return lines
-    }
-
     /// Up to `limit` of the participant's events about accepted refunds of a payment by its payee.
     package func refunds(of payment: Instruction, for participant: ParticipantID, limit: Int) async throws
         -> [PaymentNotification]
@@ -319,41 +306,23 @@ package final class Inbox: Sendable {
         }
     }
 
-    /// Some of the participant's events whose record has this `alias`, and is authorised by its creditor.
-    ///
-    /// - Parameter debtor: `nil` = any.
-    package func lines(
-        of participant: ParticipantID, alias: UInt32, days: ClosedRange<BusinessDay>, debtor: ParticipantID?, limit: Int
-    ) async throws -> [PaymentNotification] {
-        let statement = """
-            SELECT line FROM events INDEXED BY aliases WHERE participant = $1 AND \(InboxFile.hasAlias)
-            AND \(InboxFile.alias) = $2 AND \(InboxFile.day) = $3 AND \(InboxFile.debtor) BETWEEN $4 AND $5 LIMIT $6
-            """
-        return try await run { file in
-            func bytes(_ number: some FixedWidthInteger) -> Value { .bytes(withUnsafeBytes(of: number) { Array($0) }) }
-            var rows: [[Value]] = []
-            for day in days.lowerBound.rawValue...days.upperBound.rawValue {
-                rows += try file.database.run(
-                    statement, Value(participant.rawValue), bytes(alias), bytes(day),
-                    bytes(debtor?.rawValue ?? UInt32.min),
-                    bytes(debtor?.rawValue ?? UInt32.max), Value(limit - rows.count))
-            }
-            return try rows.map { try InboxFile.line($0[0]) }
-        }
-    }
-
     /// Up to 500 of the participant's events in one window and shard, in the order of the log.
     package func lines(of participant: ParticipantID, in window: WindowID, shard: ShardID, after: PaymentNotification?)
         async throws -> [PaymentNotification]
     {
         try await run { file in
-            try file.database.run(
+            let select = try file.database.statement(
                 """
                 SELECT line FROM events INDEXED BY windows WHERE participant = $1 AND window = $2
                 AND shard = $3 AND position > $4 ORDER BY position LIMIT 500
-                """, Value(participant.rawValue), Value(window.rawValue), Value(shard.rawValue),
-                Value(after?.position ?? 0)
-            ).map { try InboxFile.line($0[0]) }
+                """)
+            var lines: [PaymentNotification] = []
+            try select.bind(Int(participant.rawValue)).bind(Int(window.rawValue)).bind(Int(shard.rawValue))
+                .bind(Int(after?.position ?? 0)).run {
+                    lines.append(try InboxFile.line($0.bytes(0)))
+                    return true
+                }
+            return lines
         }
     }
 

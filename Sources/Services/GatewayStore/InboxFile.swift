@@ -26,9 +26,7 @@ final class InboxFile {
         CREATE TABLE IF NOT EXISTS events (participant, shard, position, since, until, sequence, window, line,
             PRIMARY KEY (participant, shard, position)) WITHOUT ROWID
         """,
-        "CREATE INDEX IF NOT EXISTS sequences ON events (participant, sequence)",
         "CREATE INDEX IF NOT EXISTS windows ON events (participant, window)",
-        "CREATE INDEX IF NOT EXISTS aliases ON events (participant, \(alias), \(day), \(debtor)) WHERE \(hasAlias)",
         "CREATE INDEX IF NOT EXISTS relations ON events (participant, \(related)) WHERE \(hasRelated)",
         // Events with ids of this business day, and of earlier ones, may be missing.
         "CREATE TABLE IF NOT EXISTS gaps (participant PRIMARY KEY, day)",
@@ -52,18 +50,16 @@ final class InboxFile {
 
     // Fields of a line's record, as SQL. docs/reference/protocol.md has their offsets.
     static let debtor = field(at: 0, size: 4)
-    static let day = field(at: 8, size: 2)
     static let related = field(at: 16, size: 16)
     static let hasRelated = field(at: 16, size: 4) + " != x'00000000'"
-    static let alias = field(at: 84, size: 4)
-    /// Only a payment that its creditor authorises can be a pacs.008.
-    static let hasAlias = field(at: 47, size: 1) + " = x'02'"
 
-    private static func field(at offset: Int, size: Int) -> String {
+    static func field(at offset: Int, size: Int) -> String {
         "substr(line, \(Decision.size + offset + 1), \(size))"
     }
 
     let database: SQLite
+    /// Finds events by sequence and by alias.
+    let index: DeferredIndex
     let topology: ClusterTopology
     /// For each shard, from shard 1.
     private var progress: [[ParticipantID: Progress]]
@@ -75,7 +71,8 @@ final class InboxFile {
     private(set) var halt: Inbox.Halt?
 
     init(path: String, topology: ClusterTopology) throws {
-        database = try SQLite(path: path, setUp: Self.setUp)
+        database = try SQLite(path: path, setUp: Self.setUp + DeferredIndex.tables("keys"))
+        index = DeferredIndex("keys", in: database)
         self.topology = topology
         progress = Array(repeating: [:], count: topology.shardCount)
         let cluster = Array("\(topology.cluster)".utf8)
@@ -83,6 +80,7 @@ final class InboxFile {
         guard try database.run("SELECT id FROM cluster").first?[0].bytes == cluster else {
             throw StoreError("\(path) belongs to another cluster", isDamage: true)
         }
+        try replaceOrdinaryIndexes()
         halt = try database.run("SELECT epoch, has_missed_events FROM halt").first.map {
             Inbox.Halt(epoch: Epoch(.init(clamping: $0[0].integer)), hasMissedEvents: $0[1].integer != 0)
         }
@@ -124,19 +122,21 @@ final class InboxFile {
             return known.epoch == batch.epoch && (since..<until).contains(known.next)
         }
         var concerned = batch.mayHaveGaps ? continued : []
-        var rows: [[Value]] = []
+        var entries: [DeferredIndex.Entry] = []
+        let insert = try database.statement("INSERT OR IGNORE INTO events VALUES ($1, $2, $3, $4, $5, $6, $7, $8)")
         for line in batch.lines {
             oldestUncommitted = min(oldestUncommitted, line.decision.ledgerTime)
-            let bytes = Value.bytes(withUnsafeBytes(of: line) { Array($0) })
-            for participant in line.recipients where continued.contains(participant) {
-                rows.append([
-                    Value(participant.rawValue), Value(at + 1), Value(line.position), Value(since), Value(until),
-                    Value(line.payment.id.sequence), Value(line.decision.window.rawValue), bytes,
-                ])
+            try line.forEachRecipient { participant in
+                guard continued.contains(participant) else { return }
+                let row = try insert.bind(Int(participant.rawValue)).bind(at + 1).bind(Int(line.position))
+                    .bind(Int(since)).bind(Int(until)).bind(Int(line.payment.id.sequence))
+                    .bind(Int(line.decision.window.rawValue))
+                try withUnsafeBytes(of: line, row.bind).run()
+                line.forEachIndexEntry(of: participant, in: batch.shard) { entries.append($0) }
                 concerned.insert(participant)
             }
         }
-        try database.run("INSERT OR IGNORE INTO events VALUES ($1, $2, $3, $4, $5, $6, $7, $8)", forEach: rows)
+        try index.add(entries)
         for participant in continued {
             progress[at][participant, default: Progress()].next = until
             guard let day = batch.gapsThrough else { continue }
@@ -181,14 +181,11 @@ final class InboxFile {
                 try database.run(
                     "INSERT INTO halt VALUES ($1, $2)", Value(halt.epoch.rawValue), Value(halt.hasMissedEvents ? 1 : 0))
             }
-            try database.run(
-                "INSERT INTO forks VALUES ($1, $2, $3, $4)",
-                forEach: found.map {
-                    [
-                        Value($0.shard.rawValue), Value($0.epoch.number.rawValue), Value($0.time.rawValue),
-                        Value($0.next.rawValue),
-                    ]
-                })
+            for fork in found {
+                try database.run(
+                    "INSERT INTO forks VALUES ($1, $2, $3, $4)", Value(fork.shard.rawValue),
+                    Value(fork.epoch.number.rawValue), Value(fork.time.rawValue), Value(fork.next.rawValue))
+            }
         }
         // A commit alone does not sync.
         try database.run("PRAGMA wal_checkpoint(FULL)")
@@ -347,17 +344,25 @@ final class InboxFile {
     private func events(
         of participant: ParticipantID, _ at: Int, after position: UInt64, limit: Int, order: String = "ASC"
     ) throws -> [(line: PaymentNotification, since: UInt64, until: UInt64)] {
-        try database.run(
+        let select = try database.statement(
             """
             SELECT line, since, until FROM events WHERE participant = $1 AND shard = $2 AND position > $3
             ORDER BY position \(order) LIMIT $4
-            """, Value(participant.rawValue), Value(at + 1), Value(position), Value(limit)
-        ).map { (try Self.line($0[0]), $0[1].integer, $0[2].integer) }
+            """)
+        var events: [(line: PaymentNotification, since: UInt64, until: UInt64)] = []
+        try select.bind(Int(participant.rawValue)).bind(at + 1).bind(Int(position)).bind(limit).run {
+            events.append(
+                (try Self.line($0.bytes(0)), UInt64(clamping: $0.integer(1)), UInt64(clamping: $0.integer(2))))
+            return true
+        }
+        return events
     }
 
-    static func line(_ value: Value) throws -> PaymentNotification {
-        guard value.bytes.count == PaymentNotification.size else { throw damage }
-        return value.bytes.withUnsafeBytes { $0.loadUnaligned(as: PaymentNotification.self) }
+    static func line(_ value: Value) throws -> PaymentNotification { try value.bytes.withUnsafeBytes(line) }
+
+    static func line(_ bytes: UnsafeRawBufferPointer) throws -> PaymentNotification {
+        guard bytes.count == PaymentNotification.size else { throw damage }
+        return bytes.loadUnaligned(as: PaymentNotification.self)
     }
 
     /// All that have ever been followed, also former members.
@@ -369,8 +374,16 @@ final class InboxFile {
         let who = Value(participant.rawValue)
         for at in progress.indices {
             guard try events(of: participant, at, after: 0, limit: 1).contains(where: { isOld($0.line) }),
-                let last = try events(of: participant, at, after: 0, limit: 1_000).last(where: { isOld($0.line) })
+                case let oldest = try events(of: participant, at, after: 0, limit: 1_000),
+                let end = oldest.lastIndex(where: { isOld($0.line) })
             else { continue }
+            let last = oldest[end]
+            var removals: [DeferredIndex.Entry] = []
+            for event in oldest[...end] {
+                event.line.forEachIndexEntry(of: participant, in: ShardID(UInt16(at + 1))) {
+                    removals.append($0.removal)
+                }
+            }
             let gap = max(progress[at][participant]?.gap ?? 0, last.until)
             let whole =
                 try topology.slots.home(of: participant).rawValue == at + 1 ? firstWholeWindow(of: participant) : nil
@@ -380,6 +393,7 @@ final class InboxFile {
                 try database.run(
                     "DELETE FROM events WHERE participant = $1 AND shard = $2 AND position <= $3", who, Value(at + 1),
                     Value(last.line.position))
+                try index.add(removals)
                 // A business day may be opened up to two days before its date.
                 try noteGap(of: participant, through: day.next)
                 try save(participant, at)

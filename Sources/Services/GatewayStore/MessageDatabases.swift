@@ -3,20 +3,15 @@ import SuanpanClearingModel
 import SuanpanSQL
 
 /// One thread's connections to the messages: to a SQLite file for each business day, or to one PostgreSQL server.
-/// The day `none` stands for the bindings and agreements, which are found without their days.
 final class MessageDatabases {
-    private static let table = """
-        CREATE TABLE IF NOT EXISTS messages (
-            day INTEGER NOT NULL, id BYTEA NOT NULL, digest BYTEA NOT NULL, body BYTEA NOT NULL,
-            PRIMARY KEY (day, id, digest))
-        """
     private static let settings = [
         "PRAGMA journal_mode = WAL", "PRAGMA synchronous = FULL", "PRAGMA journal_size_limit = 16777216",
     ]
 
     private let location: String
     private let isServer: Bool
-    private var open: [BusinessDay: any Database] = [:]
+    private var tables: [BusinessDay: any MessageTable] = [:]
+    private var sharedDatabase: (any Database)?
     /// The last failure to connect. The calls that have queued up behind it fail at once.
     private var failure: (error: any Error, until: ContinuousClock.Instant)?
 
@@ -25,36 +20,80 @@ final class MessageDatabases {
         self.isServer = isServer
     }
 
-    /// Connects if necessary. It makes the file and the table.
-    subscript(day: BusinessDay) -> any Database {
+    /// The bindings and agreements, which are found without their days. It connects, and makes the tables, if necessary.
+    var shared: any Database {
         get throws {
-            let key = isServer ? .none : day
-            if let database = open[key], database.isUsable { return database }
-            // A deleted file keeps its space until it is closed.
-            open = open.filter { $0.key != key && $0.value.isUsable }
-            let tables = day == .none ? Binding.tables + StoredAgreement.tables : [Self.table]
+            if let sharedDatabase, sharedDatabase.isUsable { return sharedDatabase }
+            sharedDatabase = nil
+            let tables = Binding.tables + StoredAgreement.tables
             let database: any Database =
-                try isServer ? connect() : SQLite(path: path(of: day), setUp: Self.settings + tables)
-            open[key] = database
+                try isServer ? connect(making: tables) : SQLite(path: path(of: .none), setUp: Self.settings + tables)
+            sharedDatabase = database
             return database
         }
     }
 
-    private func connect() throws -> PostgreSQL {
+    /// It connects, and makes the file, if necessary.
+    subscript(day: BusinessDay) -> any MessageTable {
+        get throws {
+            if isServer { return ServerMessageTable(try shared) }
+            if let table = tables[day], table.database.isUsable { return table }
+            // A deleted file keeps its space until it is closed.
+            tables = tables.filter { $0.key != day && $0.value.database.isUsable }
+            let table = try open(day)
+            tables[day] = table
+            return table
+        }
+    }
+
+    /// Frees the memory of the days' indexes.
+    func closeDays() { tables = [:] }
+
+    private func connect(making tables: [String]) throws -> PostgreSQL {
         if let failure, .now < failure.until { throw failure.error }
         do {
-            return try PostgreSQL(url: location, setUp: [Self.table] + Binding.tables + StoredAgreement.tables)
+            return try PostgreSQL(url: location, setUp: [KeyedMessageTable.definition] + tables)
         } catch {
             failure = (error, .now + .milliseconds(200))
             throw error
         }
     }
 
+    // MARK: - Files
+
     private func path(of day: BusinessDay) -> String {
         "\(location)/\(day == .none ? "bindings" : day.compactText).sqlite"
     }
 
+    /// An empty database that only has the folder's store version. With it, release 0.1.0 refuses the folder.
+    private var versionPath: String { "\(location)/version.sqlite" }
+
+    /// Gives the files of further days the layout of store version 2.
+    func raiseVersion() throws {
+        let file = try SQLite(path: versionPath, setUp: [])
+        if try file.version < AppendedMessageTable.version { try file.stamp(AppendedMessageTable.version) }
+    }
+
+    /// A file keeps the layout that it began with.
+    private func open(_ day: BusinessDay) throws -> any MessageTable {
+        let file = try SQLite(path: path(of: day), setUp: Self.settings, stamps: false)
+        if try file.version == 0 {
+            let isRaised = try SQLite.exists(versionPath)
+            try file.immediateTransaction {
+                guard try file.version == 0 else { return }
+                let appends = try isRaised && file.run("SELECT name FROM sqlite_master").isEmpty
+                for table in appends ? AppendedMessageTable.definitions : [KeyedMessageTable.definition] {
+                    try file.run(table)
+                }
+                try file.stamp(appends ? AppendedMessageTable.version : StoreVersion.needed)
+            }
+        }
+        return try file.version == AppendedMessageTable.version ? AppendedMessageTable(file) : KeyedMessageTable(file)
+    }
+
     /// False if the day has no file. A read must make none, because callers choose the day.
+    ///
+    /// - Parameter day: `none` stands for `shared`.
     func mayHave(_ day: BusinessDay) throws -> Bool { try isServer || SQLite.exists(path(of: day)) }
 
     /// Keeps other gateways that call this out of all SQLite files meanwhile. SQLite's own locks cover only one file.
@@ -65,19 +104,21 @@ final class MessageDatabases {
         try body()
     }
 
+    /// The days that have a file.
+    var days: [BusinessDay] {
+        let names = isServer ? [] : (try? FileManager.default.contentsOfDirectory(atPath: location)) ?? []
+        return names.filter { $0.hasSuffix(".sqlite") }.compactMap { BusinessDay(compactText: $0.dropLast(7)) }
+    }
+
     /// Returns whether more may be left.
     func deleteSome(before day: BusinessDay) throws -> Bool {
         // An end of an agreement whose signing has never come goes too.
-        let tables = [("bindings", ""), ("agreements", " AND signing IS NULL")] + (isServer ? [("messages", "")] : [])
-        for (table, rest) in tables where try mayHave(.none) {
-            if try self[.none].deleteSome(from: table, where: "day < $1\(rest)", Value(day.rawValue)) { return true }
+        let names = [("bindings", ""), ("agreements", " AND signing IS NULL")] + (isServer ? [("messages", "")] : [])
+        for (table, rest) in names where try mayHave(.none) {
+            if try shared.deleteSome(from: table, where: "day < $1\(rest)", Value(day.rawValue)) { return true }
         }
-        if isServer { return false }
-        for name in (try? FileManager.default.contentsOfDirectory(atPath: location)) ?? [] {
-            guard name.hasSuffix(".sqlite"), let old = BusinessDay(compactText: name.dropLast(7)), old < day else {
-                continue
-            }
-            open[old] = nil
+        for old in days where old < day {
+            tables[old] = nil
             try SQLite.delete(path(of: old))
         }
         return false

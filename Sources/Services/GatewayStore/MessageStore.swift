@@ -20,19 +20,30 @@ package struct MessageKey: Hashable, Sendable {
         self.digest = digest
     }
 
-    init?(id: [UInt8], digest: [UInt8]) {
-        let hex = digest.map { String($0 >> 4, radix: 16) + String($0 & 15, radix: 16) }.joined()
-        guard id.count == MemoryLayout<TransactionID>.size, let digest = Digest(hex: hex) else { return nil }
-        self.init(id: id.withUnsafeBytes { $0.loadUnaligned(as: TransactionID.self) }, digest: digest)
+    init?(id: UnsafeRawBufferPointer, digest: UnsafeRawBufferPointer) {
+        guard id.count == MemoryLayout<TransactionID>.size, let digest = Digest(bytes: digest) else { return nil }
+        self.init(id: id.loadUnaligned(as: TransactionID.self), digest: digest)
     }
 
-    fileprivate var bytes: [UInt8] { id.bytes + digest.bytes }
+    /// - Parameter columns: begin with id and digest.
+    init?(columns: [Value]) {
+        let key = columns[0].bytes.withUnsafeBytes { id in
+            columns[1].bytes.withUnsafeBytes { MessageKey(id: id, digest: $0) }
+        }
+        guard let key else { return nil }
+        self = key
+    }
+
+    /// The digest is a hash already, also of the id.
+    package func hash(into hasher: inout Hasher) { hasher.combine(digest.word(0) ^ id.dayAndSequence) }
+
+    var bytes: [UInt8] { id.bytes + digest.bytes }
     /// The columns of the primary key.
-    fileprivate var values: [Value] { [Value(id.day.rawValue), .bytes(id.bytes), .bytes(digest.bytes)] }
+    var values: [Value] { [Value(id.day.rawValue), .bytes(id.bytes), .bytes(digest.bytes)] }
 }
 
 extension TransactionID {
-    fileprivate var bytes: [UInt8] { withUnsafeBytes(of: self) { Array($0) } }
+    var bytes: [UInt8] { withUnsafeBytes(of: self) { Array($0) } }
 }
 
 /// The messages of payments, with their names and account numbers. All gateways share it.
@@ -76,6 +87,8 @@ package final class MessageStore: Sendable {
     /// A day that the last commit could not write.
     private let failedDay = Mutex<BusinessDay?>(nil)
 
+    /// The keys of a read that has failed, until `check` has read them.
+    private let failedKeys = Mutex<[MessageKey]>([])
     private let damagedReads = Atomic(0)
     private let share: Int
     /// The bytes that this process has stored for each sender since a time.
@@ -86,13 +99,21 @@ package final class MessageStore: Sendable {
     /// - Parameters:
     ///   - location: a folder for SQLite, or `postgresql://…`.
     ///   - share: how many bytes one sender may store in 24 hours. A full store stops everybody's payments.
-    package init(location: String, share: Int = 4 << 30) throws {
+    ///   - isUpgraded: whether no gateway of release 0.1.0 shares the folder. That holds for a new one anyway.
+    package init(location: String, share: Int = 4 << 30, isUpgraded: Bool = false) throws {
         self.share = share
         let isServer = location.hasPrefix("postgresql://") || location.hasPrefix("postgres://")
         guard isServer || !(location.contains("://") || location.contains("password=")) else {
             throw StoreError("the store must be a folder, or a URL that begins with postgresql://")
         }
-        if isServer { try PostgreSQL.check(url: location) } else { try SQLite.makeFolder(location) }
+        if isServer {
+            try PostgreSQL.settings(in: location)
+        } else {
+            let isNew = !FileManager.default.fileExists(atPath: location)
+            try SQLite.makeFolder(location)
+            // A gateway starts also on a full disk.
+            if isNew || isUpgraded { try? MessageDatabases(location, isServer: false).raiseVersion() }
+        }
         func worker() -> Worker<MessageDatabases> { Worker(MessageDatabases(location, isServer: isServer)) }
         writer = worker()
         reader = worker()
@@ -142,7 +163,7 @@ package final class MessageStore: Sendable {
     /// Frees those of the bindings' names that have their values.
     package func unbind(_ bindings: [Binding]) async throws {
         for part in bindings.parts(of: Self.rowsOfStatement) {
-            try await writer.run { try Binding.delete(part, from: $0[.none]) }
+            try await writer.run { try Binding.delete(part, from: $0.shared) }
         }
     }
 
@@ -158,6 +179,11 @@ package final class MessageStore: Sendable {
             guard sum <= share else { throw ShareExceeded(bytes: share) }
             used.bytes[sender] = sum
         }
+    }
+
+    /// How much of its share the heaviest sender has used, from 0 to 1.
+    package var shareFill: Double {
+        used.withLock { $0.since + .seconds(86_400) < .now ? 0 : Double($0.bytes.values.max() ?? 0) / Double(share) }
     }
 
     private func write(_ write: Write) async throws -> [[[UInt8]]] {
@@ -197,7 +223,7 @@ package final class MessageStore: Sendable {
         }
         var rivals: ArraySlice<[[UInt8]]> = []
         if case let bindings = writes.flatMap(\.bindings), !bindings.isEmpty {
-            do { rivals = try Binding.insert(bindings, into: databases[.none])[...] } catch { errors[.none] = error }
+            do { rivals = try Binding.insert(bindings, into: databases.shared)[...] } catch { errors[.none] = error }
         }
         for write in writes {
             let days = write.bindings.isEmpty ? write.rows.map(\.key.id.day) : [.none]
@@ -217,33 +243,9 @@ package final class MessageStore: Sendable {
     {
         let searched = places.filter { !$0.write.searches.isEmpty && $0.write.searches[$0.at] != nil }
         let searches = searched.map { write, at in (write.rows[at].key.id, write.searches[at]!) }
-        let database = try databases[day]
-        try RivalSearch.run(searches, in: databases, writingTo: database) { rivals in
+        try RivalSearch.run(searches, in: databases, writingTo: databases[day]) { rivals in
             for ((write, at), keys) in zip(searched, rivals) where !keys.isEmpty { write.rivals[at] = keys }
-            try insert(
-                places.compactMap { write, at in write.rivals[at] == nil ? write.rows[at] : nil }, into: database)
-        }
-    }
-
-    private static func insert(_ rows: [Row], into database: any Database) throws {
-        func statement(rows count: Int) -> String {
-            let values = (0..<count).map { "(\(list(4, from: 1 + 4 * $0)))" }
-            return """
-                INSERT INTO messages (day, id, digest, body) VALUES \(values.joined(separator: ", "))
-                ON CONFLICT (day, id, digest) DO UPDATE SET body = excluded.body WHERE messages.body <> excluded.body
-                """
-        }
-        func values(of row: Row) -> [Value] { row.key.values + [.bytes(row.bytes)] }
-        // SQLite takes longer to compile a statement for many rows than to run a short one for each.
-        if let file = database as? SQLite {
-            try file.run(statement(rows: 1), forEach: rows.map(values))
-            return
-        }
-        // PostgreSQL refuses a key twice in a statement. And gateways that lock rows in one order cannot deadlock.
-        let unique = Dictionary(rows.map { ($0.key.bytes, $0) }) { first, _ in first }
-        let sorted = unique.sorted { memcmp($0.key, $1.key, $0.key.count) < 0 }.map(\.value)
-        for part in sorted.parts(of: rowsOfStatement) {
-            try database.run(statement(rows: part.count), part.flatMap(values))
+            return places.compactMap { write, at in write.rivals[at] == nil ? write.rows[at] : nil }
         }
     }
 
@@ -255,21 +257,26 @@ package final class MessageStore: Sendable {
     package func get(_ keys: [MessageKey]) async throws -> [[UInt8]?] {
         var messages: [[UInt8]?] = []
         for part in keys.parts(of: Self.rowsOfStatement) {
-            messages += try await reader.run { try self.select(part, from: $0) }
+            messages += try await reader.run { databases in
+                do { return try self.select(part, from: databases) } catch {
+                    self.failedKeys.withLock { $0 = Array(part) }
+                    throw error
+                }
+            }
         }
         return messages
     }
 
     /// The values of those names that are bound.
     package func values(of names: [[UInt8]]) async throws -> Binding.Values {
-        try await reader.run { try $0.mayHave(.none) ? Binding.select(names, from: $0[.none]) : [:] }
+        try await reader.run { try $0.mayHave(.none) ? Binding.select(names, from: $0.shared) : [:] }
     }
 
     /// The values of up to `limit` names that begin with these bytes. A name has at most 32 bytes more.
     package func values(under prefix: [UInt8], limit: Int) async throws -> [[UInt8]] {
         try await reader.run { databases in
             guard try databases.mayHave(.none) else { return [] }
-            return try databases[.none].run(
+            return try databases.shared.run(
                 "SELECT value FROM bindings WHERE name BETWEEN $1 AND $2 ORDER BY name LIMIT $3", .bytes(prefix),
                 .bytes(prefix + repeatElement(255, count: 32)), Value(limit)
             ).map { $0[0].bytes }
@@ -277,37 +284,19 @@ package final class MessageStore: Sendable {
     }
 
     private func select(_ keys: ArraySlice<MessageKey>, from databases: MessageDatabases) throws -> [[UInt8]?] {
-        var found: [[UInt8]: [UInt8]] = [:]
-        for (day, keys) in Dictionary(grouping: keys, by: \.id.day) where try day != .none && databases.mayHave(day) {
+        var found = [[UInt8]?](repeating: nil, count: keys.count)
+        for (day, places) in Dictionary(grouping: keys.indices, by: { keys[$0].id.day })
+        where try day != .none && databases.mayHave(day) {
             do {
-                for row in try Self.select(keys, from: databases[day]) {
-                    found[row[0].bytes + row[1].bytes] = row[2].bytes
+                for (at, body) in zip(places, try databases[day].bodies(of: places.map { keys[$0] })) {
+                    found[at - keys.startIndex] = body
                 }
             } catch let error as StoreError where error.isDamage {
                 // These rows are missing. An error would stop all later events of their parties, for weeks.
                 damagedReads.add(1, ordering: .relaxed)
             }
         }
-        return keys.map { found[$0.bytes] }
-    }
-
-    /// - Precondition: the keys have one day.
-    private static func select(_ keys: [MessageKey], from database: any Database) throws -> [[Value]] {
-        let statement = "SELECT id, digest, body FROM messages WHERE"
-        guard let file = database as? SQLite else {
-            // PostgreSQL expects one row for a day that it has not analysed, and would scan that day. A lateral join
-            // with a limit leaves it no other choice than one look-up in the primary key for each key.
-            return try database.run(
-                """
-                SELECT found.* FROM generate_series(1, length($2), 48) AS place, LATERAL (\(statement) day = $1
-                    AND id = substr($2, place, 16) AND digest = substr($2, place + 16, 32) LIMIT 1) AS found
-                """, Value(keys[0].id.day.rawValue), .bytes(keys.flatMap(\.bytes)))
-        }
-        var rows: [[Value]] = []
-        try file.transaction {
-            rows = try file.run("\(statement) day = $1 AND id = $2 AND digest = $3", forEach: keys.map(\.values))
-        }
-        return rows
+        return found
     }
 
     /// The keys of all rows whose id has these parties, one of these days, and one of these sequences.
@@ -322,29 +311,16 @@ package final class MessageStore: Sendable {
         for day in (days.lowerBound.rawValue...days.upperBound.rawValue).map({ BusinessDay($0) }) {
             keys += try await bulkReader.run { [left = limit - keys.count] databases -> [MessageKey] in
                 guard try databases.mayHave(day) else { return [] }
-                let database = try databases[day]
-                func id(_ sequence: UInt64) -> Value {
-                    .bytes(TransactionID(debtor: debtor, instructing: instructing, day: day, sequence: sequence).bytes)
+                let table = try databases[day]
+                func id(_ sequence: UInt64) -> TransactionID {
+                    TransactionID(debtor: debtor, instructing: instructing, day: day, sequence: sequence)
                 }
-                let any = "SELECT id FROM messages WHERE day = $1 AND id BETWEEN $2 AND $3 ORDER BY day, id LIMIT 1"
-                if try database.run(any, Value(day.rawValue), id(0), id(TransactionID.maximumSequence)).isEmpty {
-                    return []
+                guard try table.hasAny(like: id(0)) else { return [] }
+                var found: [MessageKey] = []
+                for part in parts where found.count < left {
+                    found += try table.keys(of: part.map(id), most: left - found.count, limit: left - found.count)
                 }
-                var rows: [[Value]] = []
-                let lookUp = "SELECT id, digest FROM messages WHERE day = $1 AND"
-                for part in parts {
-                    let (ids, most) = (Self.list(part.count, from: 2), "LIMIT $\(part.count + 2)")
-                    // As in `select`, PostgreSQL must not scan the day.
-                    let statement =
-                        database is PostgreSQL
-                        ? """
-                        SELECT found.* FROM unnest(ARRAY[\(ids)]) AS wanted,
-                        LATERAL (\(lookUp) id = wanted OFFSET 0) AS found \(most)
-                        """ : "\(lookUp) id IN (\(ids)) \(most)"
-                    rows += try database.run(
-                        statement, [Value(day.rawValue)] + part.map(id) + [Value(left - rows.count)])
-                }
-                return rows.compactMap { MessageKey(id: $0[0].bytes, digest: $0[1].bytes) }
+                return Array(found.prefix(left))
             }
         }
         return keys
@@ -367,12 +343,23 @@ package final class MessageStore: Sendable {
         } else if failed != nil {
             try await put([(key, noise(16_384))])
         }
-        _ = try await get([key])
+        // One key may be quick where a hundred take too long.
+        let keys = failedKeys.withLock { exchange(&$0, with: []) }
+        _ = try await get(keys.isEmpty ? [key] : keys)
     }
 
-    /// Deletes the messages of earlier business days.
+    /// Deletes the messages of earlier business days, and sweeps the indexes of the others, so that no process needs
+    /// memory for a day that has ended.
     package func delete(before day: BusinessDay) async throws {
         while !Task.isCancelled, try await bulkReader.run({ try $0.deleteSome(before: day) }) {}
+        for day in try await bulkReader.run({ $0.days }) {
+            let sweep: @Sendable (MessageDatabases) throws -> Bool = {
+                try $0.mayHave(day) && ($0[day] as? AppendedMessageTable)?.sweepSome() == true
+            }
+            // One damaged day must not keep the others from being swept.
+            while !Task.isCancelled, (try? await bulkReader.run(sweep)) == true {}
+        }
+        for worker in [writer, reader, bulkReader] { try await worker.run { $0.closeDays() } }
     }
 }
 

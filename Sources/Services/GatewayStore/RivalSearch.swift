@@ -5,8 +5,7 @@ import SuanpanSQL
 /// Keeps a message out of the store while it has *rivals*: messages of the same debtor and sender that may stand for
 /// the same order. Search and insertion are atomic for all gateways, so of two rivals only the first is stored.
 ///
-/// The search only reads the primary key of the messages. An index of references would write one more page for each
-/// payment.
+/// The search only reads the index of the messages' ids, and needs none of references.
 package struct RivalSearch: Sendable {
     /// The search sees so many messages of one id. A sender can store any number, and must not hold up the writer.
     private static let mostOfID = 16
@@ -32,71 +31,50 @@ package struct RivalSearch: Sendable {
         }
     }
 
-    /// Runs `insert` in a transaction of `database`, with the rivals that each search has found, or with no list
-    /// if none has found any.
+    /// Inserts the rows that `choose` returns. It gets the rivals that each search has found, or no list if none has
+    /// found any.
     static func run(
         _ searches: [(own: TransactionID, search: RivalSearch)], in databases: MessageDatabases,
-        writingTo database: any Database, insert: ([[MessageKey]]) throws -> Void
+        writingTo table: any MessageTable, choose: ([[MessageKey]]) -> [MessageStore.Row]
     ) throws {
         guard let first = searches.map(\.search.days.lowerBound).min(),
             let last = searches.map(\.search.days.upperBound).max()
-        else { return try database.transaction { try insert([]) } }
+        else { return try table.insert { choose([]) } }
         let days = (first.rawValue...last.rawValue).map { BusinessDay($0) }
-        /// The ids to look for on a day, in 16 bytes each.
-        func ids(on day: BusinessDay) -> [UInt8] {
-            var ids: [UInt8] = []
-            for (own, search) in searches {
-                search.forEachID(beside: own, on: day) { withUnsafeBytes(of: $0) { ids += $0 } }
-            }
+        func ids(on day: BusinessDay) -> [TransactionID] {
+            var ids: [TransactionID] = []
+            for (own, search) in searches { search.forEachID(beside: own, on: day) { ids.append($0) } }
             return ids
         }
-        func rivals(among rows: [[Value]]) -> [[MessageKey]] {
-            if rows.isEmpty { return [] }
-            let keys = Dictionary(
-                grouping: rows.compactMap { MessageKey(id: $0[0].bytes, digest: $0[1].bytes) }, by: \.id)
+        func rivals(among found: [MessageKey]) -> [[MessageKey]] {
+            if found.isEmpty { return [] }
+            let keys = Dictionary(grouping: found, by: \.id)
             return searches.map { own, search in
                 var found: [MessageKey] = []
                 for day in days { search.forEachID(beside: own, on: day) { found += keys[$0] ?? [] } }
                 return found.filter { !search.harmless.contains($0.digest) }
             }
         }
-        guard database is PostgreSQL else {
+        guard table is ServerMessageTable else {
             return try databases.lockingFolder {
-                let rows = try days.filter(databases.mayHave).flatMap { try select(ids(on: $0), of: $0, in: databases) }
-                try database.transaction { try insert(rivals(among: rows)) }
+                let found = try days.filter(databases.mayHave).flatMap { try keys(ids(on: $0), of: $0, in: databases) }
+                try table.insert { choose(rivals(among: found)) }
             }
         }
-        try database.transaction {
+        try table.insert {
             // Gateways that take locks in one order cannot deadlock.
             let locks = Set(searches.map { $0.own.instructing.rawValue % serverLocks }).sorted()
-            try database.run("SELECT pg_advisory_xact_lock('messages'::regclass::oid::int, unnest(ARRAY\(locks)))")
-            try insert(rivals(among: database.run(serverStatement, .bytes(days.flatMap(ids)))))
+            try table.database.run(
+                "SELECT pg_advisory_xact_lock('messages'::regclass::oid::int, unnest(ARRAY\(locks)))")
+            return choose(rivals(among: try table.keys(of: days.flatMap(ids), most: mostOfID, limit: .max)))
         }
     }
 
-    /// The lateral join leaves the planner no other choice than one look-up in the primary key for each id.
-    private static let serverStatement = """
-        SELECT found.id, found.digest FROM generate_series(1, length($1), 16) AS place, substr($1, place, 16) AS wanted,
-        LATERAL (SELECT id, digest FROM messages
-            WHERE day = get_byte(wanted, 8) + 256 * get_byte(wanted, 9) AND id = wanted LIMIT \(mostOfID)) AS found
-        """
-
-    /// One statement covers all ids of a day, and only those that it finds get one of their own.
-    private static let fileStatement = """
-        WITH RECURSIVE places (at) AS (VALUES (1) UNION ALL SELECT at + 16 FROM places WHERE at + 16 < length($1))
-        SELECT substr($1, at, 16) FROM places
-        WHERE EXISTS (SELECT 1 FROM messages WHERE day = $2 AND id = substr($1, at, 16))
-        """
-
-    private static func select(_ ids: [UInt8], of day: BusinessDay, in databases: MessageDatabases) throws -> [[Value]]
+    private static func keys(_ ids: [TransactionID], of day: BusinessDay, in databases: MessageDatabases) throws
+        -> [MessageKey]
     {
-        if ids.isEmpty { return [] }
         do {
-            let file = try databases[day]
-            let statement = "SELECT id, digest FROM messages WHERE day = $1 AND id = $2 LIMIT \(mostOfID)"
-            return try Set(file.run(fileStatement, .bytes(ids), Value(day.rawValue)).map { $0[0].bytes }).flatMap {
-                try file.run(statement, Value(day.rawValue), .bytes($0))
-            }
+            return try ids.isEmpty ? [] : databases[day].keys(of: ids, most: mostOfID, limit: .max)
         } catch let error as StoreError where error.isDamage {
             // A damaged file of one day must not stop the payments of another.
             return []

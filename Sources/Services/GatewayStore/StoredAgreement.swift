@@ -62,7 +62,7 @@ extension MessageStore {
                     Value(line.payment.id.day.rawValue), .bytes(withUnsafeBytes(of: line) { Array($0) }),
                 ]
             }
-            _ = try await writer.run { try $0[.none].run(statement, values) }
+            _ = try await writer.run { try $0.shared.run(statement, values) }
         }
     }
 
@@ -108,7 +108,7 @@ extension MessageStore {
     private func select(_ columns: String, where condition: String, _ values: [Value]) async throws -> [[Value]] {
         try await reader.run { databases in
             guard try databases.mayHave(.none) else { return [] }
-            return try databases[.none].run("SELECT \(columns) FROM agreements WHERE \(condition)", values)
+            return try databases.shared.run("SELECT \(columns) FROM agreements WHERE \(condition)", values)
         }
     }
 }

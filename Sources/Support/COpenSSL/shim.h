@@ -7,6 +7,7 @@
 #include <openssl/pem.h>
 #include <openssl/pkcs12.h>
 #include <openssl/rand.h>
+#include <openssl/sha.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 #include <string.h>
@@ -291,3 +292,19 @@ static inline int suanpan_attach_transport(SSL *ssl, BIO_METHOD *method, suanpan
     SSL_set_msg_callback_arg(ssl, transport);
     return 1;
 }
+
+// SHA-256 with its state on the stack. The EVP functions allocate, and cost several times the digest of a short text.
+#pragma clang diagnostic push
+#pragma clang diagnostic ignored "-Wdeprecated-declarations"
+static inline SHA256_CTX suanpan_sha256_begin(const void *start, size_t count) {
+    SHA256_CTX state;
+    SHA256_Init(&state);
+    SHA256_Update(&state, start, count);
+    return state;
+}
+
+static inline void suanpan_sha256_end(SHA256_CTX state, const void *rest, size_t count, void *digest) {
+    SHA256_Update(&state, rest, count);
+    SHA256_Final(digest, &state);
+}
+#pragma clang diagnostic pop

@@ -29,12 +29,14 @@ package struct GatewayFile: Hashable, Sendable {
     package var hosts = ["localhost", "127.0.0.1"]
     /// The URL of PostgreSQL, which may have a password; `nil` = SQLite.
     package var store: String?
+    /// With 2, the operator declares that no gateway of release 0.1.0 shares the SQLite files any more.
+    package var storeVersion = 1
     package var logFormat = LogFormat.text
     package var participants: [Participant] = []
     package var exchange: Exchange?
     /// The gateways refuse a card number as an account of these participants.
     package var cardNetworks: [ParticipantID] = []
-    /// How many GiB of messages a sender may store through each gateway in 24 hours. A payment has about 500 bytes.
+    /// How many GiB of messages a sender may store through each gateway in 24 hours.
     package var messageGiBPerDay = 4
     /// The rate limit of a caller at each gateway. Each item of a request with many counts as a request.
     package var requestsPerSecond = 20_000
@@ -49,7 +51,8 @@ package struct GatewayFile: Hashable, Sendable {
         let top = try YAMLValue.top(
             text, file: file, "the gateway file", required: ["participants"],
             optional: [
-                "hosts", "store", "logFormat", "exchange", "cardNetworks", "messageGiBPerDay", "requestsPerSecond",
+                "hosts", "store", "storeVersion", "logFormat", "exchange", "cardNetworks", "messageGiBPerDay",
+                "requestsPerSecond",
             ],
             example: "version: 1\nparticipants: [{id: 3001}]")
         if let value = top["hosts"] {
@@ -60,6 +63,7 @@ package struct GatewayFile: Hashable, Sendable {
             store = try value.text("store")
             guard Self.isStore(store!) else { throw value.error("the store is no URL", "give \(Self.storeForm)") }
         }
+        if let value = top["storeVersion"] { storeVersion = try value.number("storeVersion", in: 1...2) }
         logFormat = try top.logFormat()
         if let value = top["messageGiBPerDay"] {
             messageGiBPerDay = try value.number("messageGiBPerDay", in: 1...1_000_000)
@@ -108,7 +112,7 @@ package struct GatewayFile: Hashable, Sendable {
             # After a change: suanpan admin certificates renew gateway-server
             hosts: \(JSON.text(hosts))
             \(store.map { "store: \(JSON.text($0))" } ?? "# store: \(Self.storeForm)")
-            logFormat: \(logFormat.rawValue)
+            \(storeVersion > 1 ? "storeVersion: \(storeVersion)\n" : "")logFormat: \(logFormat.rawValue)
             cardNetworks: \(cardNetworks)
             # The limits of each participant. After a change, restart the gateways.
             messageGiBPerDay: \(messageGiBPerDay)

@@ -1,20 +1,17 @@
 import CSuanpanOpenSSL
 import SuanpanClearingModel
-import Synchronization
 
 /// A SHA-256 digest. As text it has 64 small hexadecimal digits.
 package struct Digest: Hashable, Sendable, CustomStringConvertible {
     /// The 32 bytes, without an allocation. With a SIMD4 here, Swift 6.3 corrupts the frames of async functions.
     fileprivate var words: (UInt64, UInt64, UInt64, UInt64) = (0, 0, 0, 0)
 
-    /// OpenSSL would look the algorithm up for each digest.
-    private nonisolated(unsafe) static let algorithm = EVP_MD_fetch(nil, "SHA256", nil)
+    package init(of message: [UInt8]) { self = message.withUnsafeBytes { Digest(of: $0) } }
 
-    package init(of message: [UInt8]) {
-        let result = withUnsafeMutableBytes(of: &words) {
-            EVP_Digest(message, message.count, $0.baseAddress, nil, Self.algorithm, nil)
-        }
-        precondition(result == 1, "OpenSSL has no SHA-256")
+    package init(of message: UnsafeRawBufferPointer) { self.init(after: suanpan_sha256_begin(nil, 0), of: message) }
+
+    fileprivate init(after state: SHA256_CTX, of rest: UnsafeRawBufferPointer) {
+        withUnsafeMutableBytes(of: &words) { suanpan_sha256_end(state, rest.baseAddress, rest.count, $0.baseAddress) }
     }
 
     /// `nil` if the text is no digest.
@@ -23,12 +20,18 @@ package struct Digest: Hashable, Sendable, CustomStringConvertible {
         withUnsafeMutableBytes(of: &words) { $0.copyBytes(from: bytes) }
     }
 
+    /// `nil` unless there are 32 bytes.
+    package init?(bytes: UnsafeRawBufferPointer) {
+        guard bytes.count == 32 else { return nil }
+        words = bytes.loadUnaligned(as: (UInt64, UInt64, UInt64, UInt64).self)
+    }
+
     fileprivate init(words: (UInt64, UInt64, UInt64, UInt64)) { self.words = words }
 
     /// 32 bytes.
     package var bytes: [UInt8] { withUnsafeBytes(of: words) { Array($0) } }
 
-    package var description: String { bytes.hex }
+    package var description: String { withUnsafeBytes(of: words) { $0.hex } }
 
     /// One of the four little-endian words.
     package func word(_ index: Int) -> UInt64 {
@@ -70,62 +73,49 @@ package struct AccountKey: Sendable {
         self.init(bytes: bytes)
     }
 
-    package var text: String { bytes.hex + "\n" }
+    package var text: String { bytes.withUnsafeBytes { $0.hex } + "\n" }
 
     /// The first 8 bytes of HMAC-SHA-256 (RFC 2104) of `PARTICIPANT:ACCOUNT`, little endian. The account loses all
     /// ASCII characters but letters and digits, and its letters become capitals. So punctuation passes no block.
     /// A card's token that begins with `tok_` keeps its underscores too.
     package func token(of account: String, at participant: ParticipantID) -> UInt64 {
-        var text: [UInt8] = []
-        text.reserveCapacity(account.utf8.count + 11)
-        text += String(participant.rawValue).utf8
-        text.append(UInt8(ascii: ":"))
-        let isCard = account.hasPrefix("tok_") || account.hasPrefix("TOK_")
-        for byte in account.utf8 {
-            let isLetterOrDigit = byte >= 0x80 || (0x30...0x39).contains(byte) || (0x61...0x7A).contains(byte | 32)
-            guard isLetterOrDigit || isCard && byte == UInt8(ascii: "_") else { continue }
-            text.append((UInt8(ascii: "a")...UInt8(ascii: "z")).contains(byte) ? byte - 32 : byte)
-        }
-        return hmac.code(of: text).word(0)
-    }
-}
-
-/// HMAC-SHA-256 under one key. To set the key up costs several times as much as the code of a short text.
-private final class KeyedHMAC: Sendable {
-    private nonisolated(unsafe) let context: OpaquePointer?
-    private let lock = Mutex(())
-    /// `nil` lets the context begin again with the key that it has. OpenSSL gets that right since version 3.0.3.
-    private let repeatedKey: [UInt8]?
-
-    init(key: [UInt8]) {
-        repeatedKey = OpenSSL_version_num() < 0x3000_0030 ? key : nil
-        let algorithm = EVP_MAC_fetch(nil, "HMAC", nil)
-        defer { EVP_MAC_free(algorithm) }
-        context = EVP_MAC_CTX_new(algorithm)
-        let result = "digest".withCString { name in
-            "SHA256".withCString { value in
-                let digest = OSSL_PARAM_construct_utf8_string(name, UnsafeMutablePointer(mutating: value), 0)
-                return EVP_MAC_init(context, key, key.count, [digest, OSSL_PARAM_construct_end()])
+        var account = account
+        return account.withUTF8 { account in
+            withUnsafeTemporaryAllocation(of: UInt8.self, capacity: account.count + 11) { text in
+                var end = text.initialize(fromContentsOf: String(participant.rawValue).utf8)
+                func append(_ byte: UInt8) {
+                    text[end] = byte
+                    end += 1
+                }
+                append(UInt8(ascii: ":"))
+                let isCard = account.starts(with: "tok_".utf8) || account.starts(with: "TOK_".utf8)
+                for byte in account {
+                    let isKept = byte >= 0x80 || (0x30...0x39).contains(byte) || (0x61...0x7A).contains(byte | 32)
+                    guard isKept || isCard && byte == UInt8(ascii: "_") else { continue }
+                    append((UInt8(ascii: "a")...UInt8(ascii: "z")).contains(byte) ? byte - 32 : byte)
+                }
+                return hmac.code(of: UnsafeRawBufferPointer(start: text.baseAddress, count: end)).word(0)
             }
         }
-        precondition(result == 1, "OpenSSL has no HMAC")
-    }
-
-    deinit { EVP_MAC_CTX_free(context) }
-
-    func code(of text: [UInt8]) -> Digest {
-        var code = Digest(words: (0, 0, 0, 0))
-        let isDone = lock.withLock { _ in
-            EVP_MAC_init(context, repeatedKey, repeatedKey?.count ?? 0, nil) == 1
-                && EVP_MAC_update(context, text, text.count) == 1
-                && withUnsafeMutableBytes(of: &code.words) { EVP_MAC_final(context, $0.baseAddress, nil, 32) } == 1
-        }
-        precondition(isDone, "OpenSSL has no HMAC")
-        return code
     }
 }
 
-extension [UInt8] {
+/// HMAC-SHA-256 under one key of at most 64 bytes. It keeps the states after the two padded keys (RFC 2104, section 4).
+private final class KeyedHMAC: Sendable {
+    private let inner, outer: SHA256_CTX
+
+    init(key: [UInt8]) {
+        let block = key + repeatElement(0, count: 64 - key.count)
+        inner = suanpan_sha256_begin(block.map { $0 ^ 0x36 }, block.count)
+        outer = suanpan_sha256_begin(block.map { $0 ^ 0x5C }, block.count)
+    }
+
+    func code(of text: UnsafeRawBufferPointer) -> Digest {
+        withUnsafeBytes(of: Digest(after: inner, of: text).words) { Digest(after: outer, of: $0) }
+    }
+}
+
+extension UnsafeRawBufferPointer {
     fileprivate var hex: String {
         func digit(_ value: UInt8) -> UInt8 { value < 10 ? UInt8(ascii: "0") + value : UInt8(ascii: "a") + value - 10 }
         return String(unsafeUninitializedCapacity: 2 * count) { text in
@@ -136,7 +126,9 @@ extension [UInt8] {
             return 2 * count
         }
     }
+}
 
+extension [UInt8] {
     fileprivate init?(hex: String) {
         let digits = hex.compactMap { $0.isASCII ? $0.hexDigitValue : nil }
         guard digits.count == hex.count, digits.count.isMultiple(of: 2) else { return nil }

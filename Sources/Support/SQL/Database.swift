@@ -18,9 +18,9 @@ package struct StoreError: Error, Sendable, CustomStringConvertible {
 /// a release only adds to it, and leaves that number alone while the release before can ignore the additions: new
 /// tables and indexes, and in the message store also new columns.
 package enum StoreVersion {
-    /// What a new store gets.
-    static let needed: UInt64 = 1
-    package static let known: UInt64 = 1
+    /// What a new store gets, except the folder of messages.
+    package static let needed: UInt64 = 1
+    package static let known: UInt64 = 2
 
     static func require(_ version: UInt64, of store: String) throws {
         guard version > known else { return }
@@ -94,11 +94,16 @@ extension Database {
         return try !run("DELETE FROM \(table) WHERE \(rows) RETURNING day", parameter).isEmpty
     }
 
-    package func transaction(_ body: () throws -> Void) throws {
+    package func transaction<Result>(_ body: () throws -> Result) throws -> Result {
+        try transaction(beginning: begin, body)
+    }
+
+    func transaction<Result>(beginning: () throws -> Void, _ body: () throws -> Result) throws -> Result {
         do {
-            try begin()
-            try body()
+            try beginning()
+            let result = try body()
             try run("COMMIT")
+            return result
         } catch {
             _ = try? run("ROLLBACK")
             throw error

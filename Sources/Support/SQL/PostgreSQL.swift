@@ -22,32 +22,51 @@ package final class PostgreSQL: Database {
     private let handle: OpaquePointer?
     private var hasFailed = false
 
-    /// Throws if libpq cannot read the URL. libpq's own error would quote it, with the password.
-    package static func check(url: String) throws {
+    /// The settings in a URL. libpq's own error would quote it, with the password.
+    @discardableResult
+    package static func settings(in url: String) throws -> [String: String] {
         let advice = StoreError("the store's URL is not valid: percent-encode the special characters of its password")
         guard let options = PQconninfoParse(url, nil) else { throw advice }
         defer { PQconninfoFree(options) }
-        // After a bare `@` or `/`, a part of the password becomes the host or the database, which errors name.
+        var settings: [String: String] = [:]
         for option in sequence(first: options, next: { $0.pointee.keyword == nil ? nil : $0 + 1 }).map(\.pointee) {
             guard let keyword = option.keyword, let value = option.val else { continue }
-            if ["host", "port", "dbname"].contains(String(cString: keyword)), String(cString: value).contains("@") {
-                throw advice
-            }
+            settings[String(cString: keyword)] = String(cString: value)
         }
+        // After a bare `@` or `/`, a part of the password becomes the host or the database, which errors name.
+        if ["host", "port", "dbname"].contains(where: { settings[$0]?.contains("@") == true }) { throw advice }
+        return settings
+    }
+
+    /// Whether the server must prove its name although nobody has asked for that. libpq's own default verifies no
+    /// server, and the store has names and accounts. A Unix socket never has TLS.
+    package static func verifiesByDefault(_ url: String, environment: [String: String]) throws -> Bool {
+        let settings = try settings(in: url)
+        func value(_ name: String) -> String? { settings[name] ?? environment["PG" + name.uppercased()] }
+        let hosts = (value("hostaddr") ?? value("host"))?.split(separator: ",")
+        let isLocal = hosts?.allSatisfy { $0.wholeMatch(of: /localhost|::1|127(\.[0-9]+){3}|\/.*/) != nil }
+        return value("sslmode") == nil && isLocal != true
     }
 
     /// - Parameter setUp: statements that begin with `CREATE TABLE IF NOT EXISTS` or `CREATE INDEX IF NOT EXISTS`.
     package init(url: String, setUp: [String]) throws {
         // The URL overrides what stands before it. A standby is refused, because it may lack the newest rows.
+        let verifies = try Self.verifiesByDefault(url, environment: ProcessInfo.processInfo.environment)
         let options = [
             ("connect_timeout", "3"), ("application_name", "suanpan gateway"), ("keepalives_idle", "15"),
-            ("target_session_attrs", "read-write"), ("dbname", url),
+            ("target_session_attrs", "read-write"), ("sslmode", verifies ? "verify-full" : ""), ("dbname", url),
         ]
         let names = options.map { strdup($0.0) }
         let values = options.map { strdup($0.1) }
         defer { for text in names + values { free(text) } }
         handle = PQconnectdbParams(names.map { UnsafePointer($0) } + [nil], values.map { UnsafePointer($0) } + [nil], 1)
-        guard PQstatus(handle) == CONNECTION_OK, PQsetnonblocking(handle, 1) == 0 else { throw connectionError() }
+        guard PQstatus(handle) == CONNECTION_OK, PQsetnonblocking(handle, 1) == 0 else {
+            let error = connectionError()
+            guard verifies, error.description.contains(/SSL|certificate/) else { throw error }
+            throw StoreError(
+                "\(error). A server on another host is verified: give its authority with 'sslrootcert=FILE' in the "
+                    + "store's URL, or choose another 'sslmode' there")
+        }
         PQsetNoticeProcessor(handle, { _, _ in }, nil)
         try run("SET statement_timeout = '3s'")
         try create(["CREATE TABLE IF NOT EXISTS store_version AS SELECT \(StoreVersion.needed) AS needed"])
@@ -93,9 +112,7 @@ package final class PostgreSQL: Database {
             try send(join, parameters)
             return try resultsIfWritable()
         case "INSERT", "UPDATE", "DELETE":
-            var rows: [[Value]] = []
-            try transaction { rows = try run(statement, parameters) }
-            return rows
+            return try transaction { try run(statement, parameters) }
         default:
             try send(statement, parameters)
             return try results().compactMap(\.self)

@@ -7,6 +7,8 @@ package final class SQLite: Database {
     private static let busyTimeout: Int32 = 3_000
     private static let suffixes = ["-wal", "-shm", ""]
 
+    private static let configure: Void = suanpan_sqlite_stop_counting_memory()
+
     private let path: String
     private var handle: OpaquePointer?
     private var prepared: [String: OpaquePointer] = [:]
@@ -15,17 +17,20 @@ package final class SQLite: Database {
     /// Opens the file. It makes a missing one, which only its owner can read. It makes no folder, because a process
     /// also opens its files again while somebody removes its workspace.
     ///
-    /// - Parameter setUp: idempotent statements.
-    package init(path: String, setUp: [String]) throws {
+    /// - Parameters:
+    ///   - setUp: idempotent statements.
+    ///   - stamps: whether they give a new file the store version `needed`.
+    package init(path: String, setUp: [String], stamps: Bool = true) throws {
         self.path = path
         let folder = URL(filePath: path).deletingLastPathComponent()
         // Closing a descriptor of our own would release the locks that SQLite holds on the file.
         guard mknod(path, S_IFREG | 0o600, 0) == 0 || errno == EEXIST else { throw Self.systemError(path) }
+        Self.configure
         try check(sqlite3_open_v2(path, &handle, SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX, nil))
         sqlite3_busy_timeout(handle, Self.busyTimeout)
-        let version = try run("PRAGMA user_version")[0][0].integer
+        let version = try version
         try StoreVersion.require(version, of: path)
-        let stamp = version == 0 && !setUp.isEmpty ? ["PRAGMA user_version = \(StoreVersion.needed)"] : []
+        let stamp = version == 0 && stamps && !setUp.isEmpty ? ["PRAGMA user_version = \(StoreVersion.needed)"] : []
         // If two processes set up a new file at once, one of them fails without waiting for the lock.
         sqlite3_busy_timeout(handle, 0)
         for statement in setUp + stamp {
@@ -55,53 +60,51 @@ package final class SQLite: Database {
 
     package var isInTransaction: Bool { sqlite3_get_autocommit(handle) == 0 }
 
+    package var lastRowID: Int64 { sqlite3_last_insert_rowid(handle) }
+
+    /// The file's store version; 0 = it is new.
+    package var version: UInt64 { get throws { try run("PRAGMA user_version")[0][0].integer } }
+
+    package func stamp(_ version: UInt64) throws { try run("PRAGMA user_version = \(version)") }
+
+    /// Takes the lock for writing before anything is read.
+    package func immediateTransaction<Result>(_ body: () throws -> Result) throws -> Result {
+        try transaction(beginning: { try run("BEGIN IMMEDIATE") }, body)
+    }
+
     package func run(_ text: String, _ parameters: [Value]) throws -> [[Value]] {
         // Statements with lists come in too many lengths to keep them.
         let isKept = parameters.count <= 16
-        let statement = try prepare(text, isKept: isKept)
-        defer { if !isKept { sqlite3_finalize(statement) } }
-        return try run(statement, parameters)
-    }
-
-    /// Runs one statement for each list of parameters, and returns all their rows.
-    @discardableResult
-    package func run(_ text: String, forEach lists: [[Value]]) throws -> [[Value]] {
-        let statement = try prepare(text, isKept: true)
-        return try lists.flatMap { try run(statement, $0) }
-    }
-
-    private func prepare(_ text: String, isKept: Bool) throws -> OpaquePointer? {
-        if let known = prepared[text] { return known }
-        var statement: OpaquePointer?
-        try check(sqlite3_prepare_v2(handle, text, -1, &statement, nil))
-        if isKept { prepared[text] = statement }
-        return statement
-    }
-
-    private func run(_ statement: OpaquePointer?, _ parameters: [Value]) throws -> [[Value]] {
-        defer { sqlite3_reset(statement) }
-        let copy = unsafeBitCast(-1, to: sqlite3_destructor_type.self)
-        for (at, parameter) in zip(Int32(1)..., parameters) {
+        var statement = try statement(text, isKept: isKept)
+        defer { if !isKept { sqlite3_finalize(statement.handle) } }
+        for parameter in parameters {
             switch parameter {
-            case .integer(let number): try check(sqlite3_bind_int64(statement, at, number))
-            case .bytes(let bytes): try check(sqlite3_bind_blob(statement, at, bytes, Int32(bytes.count), copy))
+            case .integer(let number): statement = try statement.bind(number)
+            case .bytes(let bytes): statement = try statement.bind(bytes)
             }
         }
         var rows: [[Value]] = []
-        while try check(sqlite3_step(statement)) == SQLITE_ROW {
-            rows.append((0..<sqlite3_column_count(statement)).map { Self.column($0, of: statement) })
+        try statement.run {
+            rows.append($0.values)
+            return true
         }
         return rows
     }
 
-    private static func column(_ at: Int32, of row: OpaquePointer?) -> Value {
-        if sqlite3_column_type(row, at) == SQLITE_INTEGER { return .integer(sqlite3_column_int64(row, at)) }
-        let start = sqlite3_column_blob(row, at)
-        return .bytes(Array(UnsafeRawBufferPointer(start: start, count: Int(sqlite3_column_bytes(row, at)))))
+    /// The statement is valid for as long as this connection is.
+    package func statement(_ text: String) throws -> Statement { try statement(text, isKept: true) }
+
+    private func statement(_ text: String, isKept: Bool) throws -> Statement {
+        var statement = prepared[text]
+        if statement == nil {
+            try check(sqlite3_prepare_v2(handle, text, -1, &statement, nil))
+            if isKept { prepared[text] = statement }
+        }
+        return Statement(database: self, handle: statement)
     }
 
     @discardableResult
-    private func check(_ result: Int32) throws -> Int32 {
+    func check(_ result: Int32) throws -> Int32 {
         if result == SQLITE_OK || result == SQLITE_ROW || result == SQLITE_DONE { return result }
         // SQLite takes only ENOSPC for a full disk, and its messages do not name the system's error.
         let code = result == SQLITE_IOERR || result == SQLITE_CANTOPEN ? sqlite3_system_errno(handle) : 0

@@ -10,11 +10,19 @@ package struct CSVWriter: Sendable {
     }
 
     package mutating func append(_ fields: [String]) {
+        bytes.reserveCapacity(512)
         for (index, field) in fields.enumerated() {
             if index > 0 { bytes.append(UInt8(ascii: ",")) }
-            append(field: Self.isFormula(field.utf8) ? "'" + field : field)
+            if !field.isEmpty { append(field: Self.isFormula(field.utf8) ? "'" + field : field) }
         }
         bytes.append(UInt8(ascii: "\n"))
+    }
+
+    private static func needsQuotes(_ byte: UInt8) -> Bool {
+        switch Unicode.Scalar(byte) {
+        case "\"", ",", ";", "\t", "\r", "\n", "#": true
+        default: false
+        }
     }
 
     private mutating func append(field: String) {
@@ -22,7 +30,7 @@ package struct CSVWriter: Sendable {
         let quote = UInt8(ascii: "\"")
         let space = UInt8(ascii: " ")
         // Readers take spaces off the ends, and `#` may begin a comment.
-        guard text.first == space || text.last == space || text.contains(where: "\",;\t\r\n#".utf8.contains) else {
+        guard text.first == space || text.last == space || text.contains(where: Self.needsQuotes) else {
             return bytes.append(contentsOf: text)
         }
         bytes.append(quote)

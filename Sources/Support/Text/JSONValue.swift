@@ -1,4 +1,7 @@
 import CSuanpanJansson
+import Glibc
+
+private typealias JSONTree = UnsafeMutablePointer<json_t>
 
 /// Why some bytes are no JSON. It quotes none of them, because they may be personal data.
 package struct JSONError: Error, CustomStringConvertible {
@@ -19,26 +22,28 @@ package enum JSONValue: Sendable {
     case list([JSONValue])
     case object([String: JSONValue])
 
-    private typealias Tree = UnsafeMutablePointer<json_t>
     private static let deepest = 32
 
     package init(_ bytes: [UInt8]) throws(JSONError) {
-        let tree = try Self.read(bytes)
-        defer { json_decref(tree) }
-        try self.init(tree, depth: 0)
+        let document = try JSONDocument(bytes[...])
+        defer { withExtendedLifetime(document) {} }
+        try self.init(document.root, depth: 0)
     }
 
-    static func validate(_ bytes: [UInt8]) throws(JSONError) { json_decref(try read(bytes)) }
+    static func validate(_ bytes: [UInt8]) throws(JSONError) { _ = try JSONDocument(bytes[...]) }
 
-    private static func read(_ bytes: [UInt8]) throws(JSONError) -> Tree {
+    fileprivate static func read(_ bytes: UnsafeRawBufferPointer) throws(JSONError) -> JSONTree {
         // Jansson has no integers above 2⁶³, but files have them.
         let flags = JSON_REJECT_DUPLICATES | JSON_DECODE_ANY | JSON_DECODE_INT_AS_REAL | JSON_ALLOW_NUL
         // Jansson skips a zero byte after a number.
-        guard !bytes.contains(0) else { throw JSONError(reason: "the text has a zero byte, or is not UTF-8") }
+        guard bytes.baseAddress.flatMap({ memchr($0, 0, bytes.count) }) == nil else {
+            throw JSONError(reason: "the text has a zero byte, or is not UTF-8")
+        }
         var error = json_error_t()
         // RFC 8259 lets a parser skip a byte order mark, which Windows programs write.
-        let text = bytes.starts(with: TextEncoding.utf8Mark) ? Array(bytes.dropFirst(3)) : bytes
-        if let tree = json_loadb(text, text.count, Int(flags), &error) { return tree }
+        let text = UnsafeRawBufferPointer(rebasing: bytes.dropFirst(bytes.starts(with: TextEncoding.utf8Mark) ? 3 : 0))
+        guard let start = text.baseAddress else { throw JSONError(reason: "the text ends too early", place: (1, 1)) }
+        if let tree = json_loadb(start, text.count, Int(flags), &error) { return tree }
         let reason =
             switch json_error_code(&error) as json_error_code {
             case json_error_duplicate_key: "an object has this key twice"
@@ -50,7 +55,7 @@ package enum JSONValue: Sendable {
         throw JSONError(reason: reason, place: (error.line, max(error.column, 1)))
     }
 
-    private init(_ tree: Tree, depth: Int) throws(JSONError) {
+    fileprivate init(_ tree: JSONTree, depth: Int) throws(JSONError) {
         guard depth <= Self.deepest else { throw JSONError(reason: "values are nested over \(Self.deepest) deep") }
         switch tree.pointee.type {
         case JSON_NULL: self = .null
@@ -76,4 +81,49 @@ package enum JSONValue: Sendable {
         default: self = .number(json_number_value(tree))
         }
     }
+}
+
+private final class JSONDocument {
+    let root: JSONTree
+
+    init(_ bytes: ArraySlice<UInt8>) throws(JSONError) {
+        root = try bytes.withUnsafeBytes { bytes in Result { () throws(JSONError) in try JSONValue.read(bytes) } }.get()
+    }
+
+    deinit { json_decref(root) }
+}
+
+/// An object in Jansson's own tree. A reader that knows its fields needs no `JSONValue` of the whole.
+package struct JSONObject {
+    private let document: JSONDocument
+    private let tree: JSONTree
+
+    /// `nil` if the text is another JSON value.
+    package init?(_ bytes: ArraySlice<UInt8>) throws(JSONError) {
+        let document = try JSONDocument(bytes)
+        self.init(document.root, in: document)
+    }
+
+    private init?(_ tree: JSONTree?, in document: JSONDocument) {
+        guard let tree, tree.pointee.type == JSON_OBJECT else { return nil }
+        self.document = document
+        self.tree = tree
+    }
+
+    package var count: Int { json_object_size(tree) }
+
+    package var names: [String] {
+        let fields = sequence(first: json_object_iter(tree)) { json_object_iter_next(tree, $0) }
+        return fields.prefix(count).map { String(cString: json_object_iter_key($0)) }
+    }
+
+    private func field(_ name: String) -> JSONTree? { name.withCString { json_object_get(tree, $0) } }
+
+    /// `nil` if the object lacks the field.
+    package func isNull(_ name: String) -> Bool? { field(name).map { $0.pointee.type == JSON_NULL } }
+
+    /// `nil` also if the field is nested too deeply.
+    package subscript(name: String) -> JSONValue? { field(name).flatMap { try? JSONValue($0, depth: 1) } }
+
+    package func object(_ name: String) -> JSONObject? { JSONObject(field(name), in: document) }
 }

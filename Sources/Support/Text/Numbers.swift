@@ -1,8 +1,8 @@
 extension BinaryInteger {
     /// The number with zeros in front, up to a width: `7.zeroPadded(2)` is `07`.
-    package func zeroPadded(_ width: Int, radix: Int = 10) -> String {
+    @inlinable package func zeroPadded(_ width: Int, radix: Int = 10) -> String {
         let digits = String(self, radix: radix)
-        return String(repeating: "0", count: max(0, width - digits.count)) + digits
+        return digits.utf8.count < width ? String(repeating: "0", count: width - digits.utf8.count) + digits : digits
     }
 
     /// The number with a comma between thousands: `14,870`.

@@ -17,7 +17,8 @@ struct TestStore {
         location = isServer ? "\(server)\(server.contains("?") ? "&" : "?")options=-csearch_path%3D\(schema)" : folder
         guard isServer else { return }
         let fail = "CREATE FUNCTION \(schema).fail() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE ''full''; END'"
-        _ = try PostgreSQL(url: server, setUp: ["CREATE SCHEMA \(schema)", fail])
+        let database = try PostgreSQL(url: server, setUp: [])
+        for statement in ["CREATE SCHEMA \(schema)", fail] { try database.run(statement) }
     }
 
     /// Every write to the table fails during `body`. With SQLite, that holds for the days that have a file by now.

@@ -56,21 +56,39 @@
       ansible.builtin.include_tasks: await.yml
       vars: {awaited: "{{ others }}"}
 
-    # The units are in the package, so they always fit the program, also when an older package comes back.
-    - name: Replace the package
+    - name: Copy the package
+      ansible.builtin.copy: {src: "{{ suanpan_package | realpath }}", dest: /var/cache/suanpan.deb, mode: "0644"}
       when: package is changed
-      block:
-        - name: Copy the package
-          ansible.builtin.copy: {src: "{{ suanpan_package | realpath }}", dest: /var/cache/suanpan.deb, mode: "0644"}
-        - name: Install the package
-          ansible.builtin.shell: |
-            install() {
-                apt-get install --yes --reinstall --allow-downgrades --no-install-recommends \
-                    --option DPkg::Lock::Timeout=300 /var/cache/suanpan.deb
-            }
-            install || { apt-get update && install; }
-          # needrestart would restart the nodes without waiting for the others.
-          environment: {DEBIAN_FRONTEND: noninteractive, NEEDRESTART_SUSPEND: "1"}
+
+    # A program of release 0.1.0 has no such check.
+    - name: Check that the new gateway can connect to its store
+      ansible.builtin.shell:
+        cmd: |
+          set -e
+          work=$(mktemp -d /var/tmp/suanpan-XXXXXX)
+          trap 'rm -rf "$work"' EXIT
+          cat >$work/gateway.yaml
+          program={{ '$work/new' if package is changed else '' }}/usr/bin/suanpan
+          {{ 'dpkg-deb --extract /var/cache/suanpan.deb $work/new' if package is changed else '' }}
+          chown -R suanpan $work
+          if $program gateway run --help | grep -q -e --check-store; then
+              runuser --user suanpan -- $program gateway --check-store --dir $work
+          fi
+        stdin: "{{ lookup('file', suanpan_workspace ~ '/gateway.yaml') }}"
+      when: verb == 'restart' and 'suanpan-gateway' in units
+      changed_when: false
+
+    # The units are in the package, so they always fit the program, also when an older package comes back.
+    - name: Install the package
+      ansible.builtin.shell: |
+        install() {
+            apt-get install --yes --reinstall --allow-downgrades --no-install-recommends \
+                --option DPkg::Lock::Timeout=300 /var/cache/suanpan.deb
+        }
+        install || { apt-get update && install; }
+      # needrestart would restart the nodes without waiting for the others.
+      environment: {DEBIAN_FRONTEND: noninteractive, NEEDRESTART_SUSPEND: "1"}
+      when: package is changed
 
     # The wait and the installation may have taken minutes, in which one of the others may have failed.
     - name: Check all others again

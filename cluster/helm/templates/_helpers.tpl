@@ -63,6 +63,17 @@ securityContext:
   capabilities: {drop: [ALL]}
 {{- end }}
 
+{{/* How a gateway reaches its store. */}}
+{{- define "suanpan.storeVariables" -}}
+- {name: STORE, value: {{ quote .Values.gateway.store }}}
+{{- with .Values.gateway.passwordSecret }}
+- {name: PGPASSWORD, valueFrom: {secretKeyRef: {name: {{ quote . }}, key: password}}}
+{{- end }}
+{{- if .Values.gateway.caSecret }}
+- {name: PGSSLROOTCERT, value: /etc/store-ca/ca.crt}
+{{- end }}
+{{- end }}
+
 {{/* The volume claim of a StatefulSet. Takes the root, the set's name, and the key of its values. */}}
 {{- define "suanpan.claim" -}}
 {{- $root := first . }}

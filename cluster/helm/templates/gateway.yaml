@@ -50,11 +50,7 @@ spec:
               case $(hostname) in *-0) mkdir -pm 700 gateway && touch gateway/exchanges.sqlite ;; esac
               {{- end }}
               exec suanpan gateway --dir . --host 0.0.0.0 --admin-host 0.0.0.0 ${STORE:+--store "$STORE"}
-          env:
-            - {name: STORE, value: {{ quote .Values.gateway.store }}}
-            {{- with .Values.gateway.passwordSecret }}
-            - {name: PGPASSWORD, valueFrom: {secretKeyRef: {name: {{ quote . }}, key: password}}}
-            {{- end }}
+          env: {{- include "suanpan.storeVariables" . | nindent 12 }}
           ports:
             - {name: https, containerPort: 7400}
             - {name: metrics, containerPort: 7410}
@@ -69,8 +65,14 @@ spec:
             - {name: data, mountPath: /var/lib/suanpan}
             - {name: files, mountPath: /etc/suanpan, readOnly: true}
             - {name: temporary, mountPath: /tmp}
+            {{- if .Values.gateway.caSecret }}
+            - {name: store-ca, mountPath: /etc/store-ca, readOnly: true}
+            {{- end }}
       volumes:
         - {name: temporary, emptyDir: {}}
+        {{- with .Values.gateway.caSecret }}
+        - {name: store-ca, secret: {secretName: {{ quote . }}}}
+        {{- end }}
         - name: files
           projected:
             defaultMode: 0440

@@ -40,6 +40,7 @@ struct GatewayRun: AsyncParsableCommand {
             ~/.pgpass (default: as in gateway.yaml, or SQLite).
             """)
     var store: String?
+    @Flag(help: "Only check that the gateway could connect to PostgreSQL.") var checkStore = false
     @Option(help: "Validate ISO 20022 messages against ISO's XSD files in this folder.", completion: .directory)
     var schemas: String?
 
@@ -49,6 +50,7 @@ struct GatewayRun: AsyncParsableCommand {
         for (flag, host) in [("--host", host), ("--admin-host", adminHost)] where !TopologyFile.isNumericAddress(host) {
             throw Failure.usage("\(flag) '\(host)': give an IP address of this machine. Names belong in gateway.yaml")
         }
+        if checkStore { return try Terminal.out(GatewayProcess.checkStore(store, of: location.workspace)) }
         var process = GatewayProcess(location.workspace, number: number, host: host, adminHost: adminHost)
         process.port = port
         process.adminPort = adminPort

@@ -89,7 +89,7 @@ package struct Event: Sendable, JSONWritable {
 
     package func write(to json: inout JSONWriter) {
         json.object { json in
-            json.field("iso20022", encoding: iso20022)
+            json.field("iso20022", iso20022.map(JSONTexts.init))
             if let notice = NoticeView(payment) { json.field("notice", notice) } else { json.field("payment", payment) }
             json.field("type", type.rawValue)
             json.field("was", was?.rawValue)

@@ -70,10 +70,10 @@ struct ISO20022Requests: GatewayPart {
             }
         }
         let routes = try transfers.map { try Self.route(of: $0, call, agents) }
-        var requests = RequestCounts()
-        for route in routes { requests.add(route.creditor) }
+        let turn = context.askedBanks.begin(asking: routes.map(\.creditor), for: call.holder)
+        defer { context.askedBanks.end(turn) }
         let submissions = try zip(transfers, routes).map {
-            try submission($0, along: $1, timeout: requests.timeout(of: $1.creditor)).confirmedAsNew(call.confirmsNew())
+            try submission($0, along: $1, timeout: turn.timeout(of: $1.creditor)).confirmedAsNew(call.confirmsNew())
         }
         try Self.requireDistinct(submissions, paths: transfers.map(\.path))
         try await refuse(submissions, because: transfers.map(\.wrongIBAN), call)

@@ -34,7 +34,8 @@ final class RecentMessages: Sendable {
         _ = state.withLock { state -> Generations? in
             state.new[key] = entry
             state.newBytes += bytes + MemoryLayout<Message>.size
-            return state.newBytes < Self.bytesOfGeneration ? nil : exchange(&state, with: Generations(old: state.new))
+            guard state.newBytes >= Self.bytesOfGeneration else { return nil }
+            return exchange(&state, with: Generations(new: .init(minimumCapacity: state.new.count), old: state.new))
         }
     }
 }

@@ -49,7 +49,9 @@ final class Payments: GatewayPart {
         -> [PaymentResult]
     {
         var results = [PaymentResult](awaiting: items.count)
-        let (direct, indirect) = check(items, for: call, areNew: areNew, refusingIn: &results)
+        let turn = context.askedBanks.begin(asking: Self.askedBanks(of: items), for: call.holder)
+        defer { context.askedBanks.end(turn) }
+        let (direct, indirect) = check(items, for: call, in: turn, areNew: areNew, refusingIn: &results)
         if indirect.values.isEmpty {
             results.place(await submitter.submit(direct.values, wait: wait), at: direct.positions)
             return results
@@ -62,29 +64,31 @@ final class Payments: GatewayPart {
         return results
     }
 
+    @inline(never)
+    private static func askedBanks(of items: [BulkRequest.Item<PaymentOrder>]) -> [ParticipantID?] {
+        items.map { item in
+            guard case (.success(let id), .success(let order)) = (item.id, item.body) else { return nil }
+            return order.askedBank(of: id)
+        }
+    }
+
     /// Checks the caller and the order of each item.
     ///
     /// It is not inlined, because an async function would allocate its large local values for each request.
     @inline(never)
     private func check(
-        _ items: [BulkRequest.Item<PaymentOrder>], for call: Call, areNew: Bool,
+        _ items: [BulkRequest.Item<PaymentOrder>], for call: Call, in turn: AskedBanks.Turn, areNew: Bool,
         refusingIn results: inout [PaymentResult]
     ) -> (direct: Positioned<Submission>, indirect: Positioned<IndirectOrder>) {
         var direct = Positioned<Submission>()
         var indirect = Positioned<IndirectOrder>()
-        var requests = RequestCounts()
-        for item in items where items.count > 1 {
-            if case (.success(let id), .success(let order)) = (item.id, item.body) {
-                requests.add(order.askedBank(of: id))
-            }
-        }
         for (position, item) in items.enumerated() {
             do {
                 let id = try item.id.get()
                 let client = try call.member(id.transaction.instructing).client
                 var order = try item.body.get()
                 if order.authorisationTimeout == .zero {
-                    order.authorisationTimeout = requests.timeout(of: order.askedBank(of: id))
+                    order.authorisationTimeout = turn.timeout(of: order.askedBank(of: id))
                 }
                 if order.creditor != nil, order.resumes == nil {
                     var submission = try order.submission(id, key: key).confirmedAsNew(areNew)

@@ -125,8 +125,14 @@ final class CallerConnection {
             open?.isBulk = true
             try take(1, of: listener.bulkRequests)
         }
-        try listener.bytes.take(length - (open?.bodyBytes ?? 0), for: caller)
-        open?.bodyBytes = length
+        if length > listener.limits.largeBody,
+            open?.held.contains(where: { $0.quota === listener.largeBodies }) == false
+        {
+            try take(1, of: listener.largeBodies)
+        }
+        let counted = min(length, listener.limits.largeBody)
+        try listener.bytes.take(counted - (open?.bodyBytes ?? 0), for: caller)
+        open?.bodyBytes = counted
     }
 
     private func take(_ count: Int, of quota: Quota) throws(HTTPError) {

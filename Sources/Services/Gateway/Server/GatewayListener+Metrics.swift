@@ -29,6 +29,7 @@ extension GatewayListener {
             ) { listener, page in
                 for quota in [
                     listener.connections, listener.requests, listener.bulkRequests, listener.bytes, listener.bulkBytes,
+                    listener.largeBodies,
                 ] {
                     page.add(quota.fill, quota.name)
                 }

@@ -21,7 +21,7 @@ final class GatewayListener {
     let cluster: ClusterID
     let tls: TLSContext
     let buffers = TLSBuffers()
-    let connections, requests, bulkRequests, bytes, bulkBytes: Quota
+    let connections, requests, bulkRequests, bytes, bulkBytes, largeBodies: Quota
     let rate, authorisationRate: RequestRate
     let requestLog: RequestLog?
     var responses: [ResponseKind: Int] = [:]
@@ -62,6 +62,7 @@ final class GatewayListener {
         bulkRequests = Quota("bulk_requests", limits.bulkRequests)
         bytes = Quota("body_bytes", limits.bytes)
         bulkBytes = Quota("bulk_bytes", limits.bulkBytes)
+        largeBodies = Quota("large_bodies", limits.largeBodies)
         rate = RequestRate(perSecond: limits.requestsPerSecond)
         authorisationRate = RequestRate(perSecond: limits.requestsPerSecond)
     }

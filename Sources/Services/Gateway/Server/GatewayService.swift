@@ -44,6 +44,7 @@ package struct GatewayService: Sendable {
                 "event_pages": gateway.events.pages.fill, "transactions": gateway.context.transactions.fill,
                 "authorisation_pages": gateway.authorisations.pages.fill,
                 "authorisations": gateway.authorisations.quota.fill, "batches": gateway.batches.turns.fill,
+                "messageGiBPerDay": gateway.messages.shareFill,
             ]
         }
         inboxLag = { gateway.feeds.inboxLag }

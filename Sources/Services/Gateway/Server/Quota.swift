@@ -15,6 +15,9 @@ package struct GatewayLimits: Sendable {
     /// The bodies of the bulk requests that are being worked on, which takes about ten times their size in memory. A
     /// longer body counts as the whole limit of its caller.
     package var bulkBytes = (each: 4 << 20, all: 10 << 20)
+    /// Bodies over `largeBody`, which only the list of a reconciliation may be. Each counts as so many `bytes`.
+    package var largeBodies = (each: 1, all: 3)
+    package var largeBody = 8 << 20
     /// The rate limit of each caller. After a pause of a second, a caller may send this many requests at once.
     package var requestsPerSecond = 20_000.0
     /// Connections that count for no caller yet.

@@ -29,8 +29,13 @@ extension Statements {
         let listed = Set(own.payments.map(\.id))
         var collector = StatementCollector(participant: statement.participant, window: statement.window)
         var unlisted: [TransactionID: PaymentID] = [:]
+        // A partial list needs only its own payments.
+        if isPartial {
+            let own = try await inbox.lines(of: statement.participant, sequences: listed.map(\.sequence))
+            collector.receive(own.filter { listed.contains($0.payment.id) && $0.movesFunds(of: statement.participant) })
+        }
         var lines = lines(of: statement)
-        while let some = try await lines.next()?.filter({ $0.payment.kind?.isPayment == true }) {
+        while !isPartial, let some = try await lines.next()?.filter({ $0.payment.kind?.isPayment == true }) {
             let others = Array(
                 some.filter { !listed.contains($0.payment.id) }.prefix(Differences.shown - unlisted.count))
             for view in try await lookups.views(of: others) { unlisted[view.record.id] = view.id }

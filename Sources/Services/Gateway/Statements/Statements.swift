@@ -74,9 +74,7 @@ struct BookedLines: Sendable {
     private mutating func book(_ line: PaymentNotification) -> Bool {
         let record = line.payment
         let participant = sums.payments.participant
-        guard line.decision.outcome == .accepted, record.amount > 0,
-            record.id.debtor == participant || record.creditor == participant
-        else { return false }
+        guard line.movesFunds(of: participant) else { return false }
         if record.kind?.isCash == true {
             sums.cash.add(record.amount, isCredit: record.kind == .deposit)
         } else {
@@ -85,6 +83,13 @@ struct BookedLines: Sendable {
         let time = line.decision.ledgerTime
         sums.times = min(sums.times?.lowerBound ?? time, time)...time
         return true
+    }
+}
+
+extension PaymentNotification {
+    func movesFunds(of participant: ParticipantID) -> Bool {
+        decision.outcome == .accepted && payment.amount > 0
+            && (payment.id.debtor == participant || payment.creditor == participant)
     }
 }
 
