@@ -81,8 +81,8 @@ package struct Agent: Hashable, Sendable {
         // In the forms, A is a capital, 9 a digit, and X either.
         func has(_ text: String?, form: String) -> Bool {
             guard let bytes = text?.utf8, bytes.count == form.utf8.count else { return false }
-            return zip(bytes, form).allSatisfy {
-                (65...90).contains($0) ? $1 != "9" : (48...57).contains($0) && $1 != "A"
+            return zip(bytes, form.utf8).allSatisfy {
+                (65...90).contains($0) ? $1 != UInt8(ascii: "9") : (48...57).contains($0) && $1 != UInt8(ascii: "A")
             }
         }
         let isBIC = has(bic, form: "XXXXAAXX") || has(bic, form: "XXXXAAXXXXX")

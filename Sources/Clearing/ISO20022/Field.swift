@@ -108,7 +108,9 @@ final class Field {
 
     /// The digits of a decimal number before and after its point. XML Schema allows `+5`, `.5` and `5.`.
     private func digits() throws -> (whole: Substring, fraction: Substring) {
-        let parts = token.trimmingPrefix("+").split(separator: ".", maxSplits: 1, omittingEmptySubsequences: false)
+        let number = token.utf8.dropFirst(token.utf8.first == UInt8(ascii: "+") ? 1 : 0)
+        let parts = number.split(separator: UInt8(ascii: "."), maxSplits: 1, omittingEmptySubsequences: false).map(
+            Substring.init)
         let whole = parts[0]
         let fraction = parts.count == 2 ? parts[1] : ""
         guard !(whole + fraction).isEmpty, (whole + fraction).utf8.allSatisfy({ (48...57).contains($0) }) else {

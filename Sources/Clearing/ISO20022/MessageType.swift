@@ -131,7 +131,8 @@ extension XMLElement {
 
     /// A long text as repeated elements.
     static func lines(_ name: String, _ text: String?, limit: Int) -> [XMLElement] {
-        let scalars = Array((text ?? "").unicodeScalars)
+        guard let text, text.utf8.count > limit else { return Self.text(name, text, limit: limit).map { [$0] } ?? [] }
+        let scalars = Array(text.unicodeScalars)
         return stride(from: 0, to: scalars.count, by: limit).map {
             XMLElement(name, String(String.UnicodeScalarView(scalars[$0...].prefix(limit))))
         }

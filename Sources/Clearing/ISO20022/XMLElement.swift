@@ -119,7 +119,8 @@ package final class XMLElement: Equatable, Sendable {
 
     /// XML has no way to write most control characters, and libxml2 does not check them. They become U+FFFD.
     static func writable(_ text: String) -> String {
-        guard text.utf8.contains(where: { $0 < 0x20 || $0 == 0xEF }) else { return text }
+        var text = text
+        guard text.withUTF8({ $0.contains { $0 < 0x20 || $0 == 0xEF } }) else { return text }
         let scalars = text.unicodeScalars.map { scalar -> Unicode.Scalar in
             switch scalar.value {
             case 0...8, 11, 12, 14...31, 0xFFFE, 0xFFFF: "\u{FFFD}"

@@ -1,90 +1,84 @@
+import SuanpanText
+
+// To build a tree for libxml2 would cost more than all else in an event. So these write what `xmllint --format` would.
+
 extension XMLElement {
     /// The document in UTF-8, with this element outermost. The same element always gives the same bytes.
-    package var document: String {
-        XMLWriter.text(of: self, after: #"<?xml version="1.0" encoding="UTF-8"?>\#n"#, depth: 0)
-    }
+    package var document: String { written(after: #"<?xml version="1.0" encoding="UTF-8"?>\#n"#, depth: 0) }
 
     /// The element in one line, with its line end.
-    var line: String { XMLWriter.text(of: self, after: "", depth: nil) }
-}
-
-/// Writes what `xmllint --format` would. To build a tree for libxml2 costs more than all else in an event.
-private struct XMLWriter {
-    private var bytes: [UInt8] = []
+    var line: String { written(after: "", depth: nil) }
 
     /// - Parameter depth: `nil` = without indentation.
-    static func text(of element: XMLElement, after head: String, depth: Int?) -> String {
-        var writer = XMLWriter()
-        writer.bytes.reserveCapacity(4_000)
-        writer.put(head)
-        writer.put(element, depth: depth)
-        writer.put("\n")
-        return String(decoding: writer.bytes, as: UTF8.self)
+    private func written(after head: StaticString, depth: Int?) -> String {
+        var buffer = TextBuffer(capacity: 4_000)
+        buffer.put(head)
+        buffer.put(self, depth: depth)
+        buffer.put("\n")
+        return buffer.finish { String(decoding: $0, as: UTF8.self) }
     }
+}
 
-    private mutating func put(_ element: XMLElement, depth: Int?) {
+extension TextBuffer {
+    fileprivate mutating func put(_ element: XMLElement, depth: Int?) {
         put("<")
-        put(element.name)
+        put(text: element.name)
         if let namespace = element.namespace { put(attribute: "xmlns", namespace) }
         if !element.attributes.isEmpty { put(element.attributes) }
         if depth != nil, element.text.isEmpty, element.children.isEmpty { return put("/>") }
         put(">")
-        put(escaping: element.text, isAttribute: false)
+        if !element.text.isEmpty { put(escaping: element.text, isAttribute: false) }
         for child in element.children {
             if let depth { beginLine(depth: depth + 1) }
             put(child, depth: depth.map { $0 + 1 })
         }
         if let depth, !element.children.isEmpty { beginLine(depth: depth) }
         put("</")
-        put(element.name)
+        put(text: element.name)
         put(">")
     }
 
     private mutating func put(_ attributes: [XMLElement.Attribute]) {
-        var names: [String] = []
-        for (index, attribute) in attributes.enumerated() {
-            let prefix = attribute.namespace.map { $0 == XMLElement.ownNamespace ? "xml" : "n\(index)" }
-            if let prefix, let namespace = attribute.namespace, prefix != "xml" {
-                put(attribute: "xmlns:" + prefix, namespace)
-            }
-            names.append(prefix.map { "\($0):\(attribute.name)" } ?? attribute.name)
+        func prefix(_ index: Int) -> String? {
+            attributes[index].namespace.map { $0 == XMLElement.ownNamespace ? "xml" : "n\(index)" }
         }
-        for (name, attribute) in zip(names, attributes) { put(attribute: name, attribute.value) }
+        for (index, attribute) in attributes.enumerated() {
+            guard let prefix = prefix(index), prefix != "xml", let namespace = attribute.namespace else { continue }
+            put(attribute: "xmlns:" + prefix, namespace)
+        }
+        for (index, attribute) in attributes.enumerated() {
+            put(attribute: prefix(index).map { "\($0):\(attribute.name)" } ?? attribute.name, attribute.value)
+        }
     }
 
     private mutating func put(attribute name: String, _ value: String) {
         put(" ")
-        put(name)
+        put(text: name)
         put("=\"")
         put(escaping: value, isAttribute: true)
         put("\"")
     }
 
     private mutating func beginLine(depth: Int) {
-        bytes.append(UInt8(ascii: "\n"))
-        bytes += repeatElement(UInt8(ascii: " "), count: 2 * min(depth, 30))
+        put("\n")
+        for _ in 0..<min(depth, 30) { put("  ") }
     }
 
     private mutating func put(escaping text: String, isAttribute: Bool) {
-        var text = XMLElement.writable(text)
-        text.withUTF8 { text in
-            for byte in text {
-                switch Unicode.Scalar(byte) {
-                case "<": put("&lt;")
-                case ">": put("&gt;")
-                case "&": put("&amp;")
-                case "\r": put("&#13;")
-                case "\"" where isAttribute: put("&quot;")
-                case "\n" where isAttribute, "\t" where isAttribute: put("&#\(byte);")
-                default: bytes.append(byte)
-                }
+        put(text: XMLElement.writable(text)) { byte in
+            switch Unicode.Scalar(byte) {
+            case "<", ">", "&", "\r": true
+            case "\"", "\n", "\t": isAttribute
+            default: false
+            }
+        } escape: { byte, buffer in
+            switch Unicode.Scalar(byte) {
+            case "<": buffer.put("&lt;")
+            case ">": buffer.put("&gt;")
+            case "&": buffer.put("&amp;")
+            case "\"": buffer.put("&quot;")
+            default: buffer.put(text: "&#\(byte);")
             }
         }
-    }
-
-    @inline(__always)
-    private mutating func put(_ text: String) {
-        var text = text
-        text.withUTF8 { if $0.count == 1 { bytes.append($0[0]) } else { bytes += $0 } }
     }
 }

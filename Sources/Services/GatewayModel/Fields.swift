@@ -72,14 +72,14 @@ package struct Fields {
     }
 
     /// A field that is `null` counts as absent, because generated clients write their empty fields so.
-    package func has(_ name: String) -> Bool { values.isNull(name) == false }
+    package func has(_ name: String) -> Bool { values[name]?.isNull == false }
 
-    /// Notes that the object may have this field, and returns whether it has.
-    private mutating func take(_ name: String) -> Bool {
-        let isNull = values.isNull(name)
-        if isNull != nil, !known.contains(name) { knownCount += 1 }
+    /// Notes that the object may have this field, and returns it unless it is absent.
+    private mutating func take(_ name: String) -> JSONObject.Field? {
+        let field = values[name]
+        if field != nil, !known.contains(name) { knownCount += 1 }
         known.append(name)
-        return isNull == false
+        return field?.isNull == false ? field : nil
     }
 
     package mutating func refuse(_ name: String, _ detail: String) {
@@ -100,15 +100,15 @@ package struct Fields {
     package mutating func value<Raw: FieldValue, Value>(
         _ name: String, _ form: @autoclosure () -> String, _ read: (Raw) -> Value?
     ) -> Value? {
-        guard take(name) else { return nil }
-        let value = values[name].flatMap(Raw.init(json:)).flatMap(read)
+        guard let field = take(name) else { return nil }
+        let value = field.value.flatMap(Raw.init(json:)).flatMap(read)
         if value == nil { refuse(name, "give \(form())") }
         return value
     }
 
     package mutating func object<Body: RequestBody>(_ name: String) -> Body? {
-        guard take(name) else { return nil }
-        guard let object = values.object(name) else {
+        guard let field = take(name) else { return nil }
+        guard let object = field.object else {
             refuse(name, "give an object")
             return nil
         }

@@ -9,11 +9,7 @@ package protocol JSONWritable {
 /// Writes JSON without whitespace. If its user writes the fields in the order of their names, the bytes are those of
 /// `JSON.bytes`, and of RFC 8785. The digests of stored messages depend on that.
 package struct JSONWriter: ~Copyable {
-    /// An array would check its bounds and its owners for each short piece.
-    private var buffer = UnsafeMutableBufferPointer<UInt8>.allocate(capacity: 1_000)
-    private var count = 0
-
-    deinit { buffer.deallocate() }
+    fileprivate var buffer = TextBuffer(capacity: 1_000)
 
     /// The JSON of one value.
     package static func bytes(_ value: some JSONWritable) -> [UInt8] { write(value) { Array($0) } }
@@ -27,9 +23,7 @@ package struct JSONWriter: ~Copyable {
     {
         var json = JSONWriter()
         value.write(to: &json)
-        let result = body(UnsafeBufferPointer(start: json.buffer.baseAddress, count: json.count))
-        _ = consume json
-        return result
+        return json.buffer.finish(body)
     }
 
     package mutating func object(_ fields: (inout JSONWriter) -> Void) {
@@ -51,77 +45,43 @@ package struct JSONWriter: ~Copyable {
     package mutating func field(_ name: StaticString, encoding value: (some Encodable)?) {
         guard let value else { return }
         begin(name)
-        JSON.bytes(value).withUnsafeBufferPointer { put($0) }
+        JSON.bytes(value).withUnsafeBufferPointer { buffer.put($0) }
     }
 
     private mutating func begin(_ name: StaticString) {
-        if buffer[count - 1] != UInt8(ascii: "{") { put(",") }
+        if buffer.last != UInt8(ascii: "{") { put(",") }
         put("\"")
         put(name)
         put("\":")
     }
 
     @inline(__always)
-    fileprivate mutating func put(_ text: StaticString) {
-        put(UnsafeBufferPointer(start: text.utf8Start, count: text.utf8CodeUnitCount))
-    }
-
-    @inline(__always)
-    private mutating func put(_ bytes: UnsafeBufferPointer<UInt8>) {
-        guard let start = bytes.baseAddress else { return }
-        if count + bytes.count > buffer.count { grow(by: bytes.count) }
-        (buffer.baseAddress! + count).initialize(from: start, count: bytes.count)
-        count += bytes.count
-    }
-
-    @inline(never)
-    private mutating func grow(by more: Int) {
-        let larger = UnsafeMutableBufferPointer<UInt8>.allocate(capacity: 2 * buffer.count + more)
-        _ = larger.initialize(fromContentsOf: UnsafeBufferPointer(rebasing: buffer[..<count]))
-        buffer.deallocate()
-        buffer = larger
-    }
+    fileprivate mutating func put(_ text: StaticString) { buffer.put(text) }
 
     /// - Parameter width: with leading zeros up to so many digits.
     fileprivate mutating func put(_ prefix: StaticString, _ number: some BinaryInteger, width: Int = 1) {
         put(prefix)
-        withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 20) { digits in
-            var rest = UInt64(number.magnitude)
-            var start = digits.count
-            while rest > 0 || digits.count - start < width {
-                start -= 1
-                digits[start] = UInt8(ascii: "0") + UInt8(rest % 10)
-                rest /= 10
-            }
-            put(UnsafeBufferPointer(rebasing: digits[start...]))
-        }
-    }
-
-    fileprivate mutating func put(escaping text: UnsafeBufferPointer<UInt8>) {
-        var rest = text[...]
-        while let at = rest.firstIndex(where: { $0 < 0x20 || $0 == UInt8(ascii: "\"") || $0 == UInt8(ascii: "\\") }) {
-            put(UnsafeBufferPointer(rebasing: rest[..<at]))
-            switch Unicode.Scalar(text[at]) {
-            case "\"": put(#"\""#)
-            case "\\": put(#"\\"#)
-            case "\u{8}": put(#"\b"#)
-            case "\u{C}": put(#"\f"#)
-            case "\n": put(#"\n"#)
-            case "\r": put(#"\r"#)
-            case "\t": put(#"\t"#)
-            default: Array((#"\u"# + text[at].zeroPadded(4, radix: 16)).utf8).withUnsafeBufferPointer { put($0) }
-            }
-            rest = text[(at + 1)...]
-        }
-        put(UnsafeBufferPointer(rebasing: rest))
+        buffer.put(number: UInt64(number.magnitude), width: width)
     }
 }
 
 extension String: JSONWritable {
     package func write(to json: inout JSONWriter) {
-        var text = self
         json.put("\"")
-        text.withUTF8 { json.put(escaping: $0) }
+        json.buffer.put(text: self) {
+            $0 < 0x20 || $0 == UInt8(ascii: "\"") || $0 == UInt8(ascii: "\\")
+        } escape: { byte, buffer in
+            switch Unicode.Scalar(byte) {
+            case "\"": buffer.put(#"\""#)
+            case "\\": buffer.put(#"\\"#)
+            case "\u{8}": buffer.put(#"\b"#)
+            case "\u{C}": buffer.put(#"\f"#)
+            case "\n": buffer.put(#"\n"#)
+            case "\r": buffer.put(#"\r"#)
+            case "\t": buffer.put(#"\t"#)
+            default: buffer.put(text: #"\u"# + byte.zeroPadded(4, radix: 16))
+            }
+        }
         json.put("\"")
     }
 }

@@ -23,12 +23,11 @@ package enum TextForm: Sendable, CustomStringConvertible {
     package var length: Int { self == .account ? 64 : self == .name ? 140 : 420 }
 
     package func allows(_ text: String) -> Bool {
-        guard (1...length).contains(text.unicodeScalars.count) else { return false }
-        if self == .account {
-            return text.utf8.allSatisfy { (0x20...0x7E).contains($0) }
-                && text.utf8.contains { (0x30...0x39).contains($0) || (0x61...0x7A).contains($0 | 32) }
-        }
-        return text.unicodeScalars.allSatisfy(\.isPlainText)
+        var text = text
+        let isPrintable = text.withUTF8 { $0.allSatisfy { (0x20...0x7E).contains($0) } }
+        guard (1...length).contains(isPrintable ? text.utf8.count : text.unicodeScalars.count) else { return false }
+        guard self == .account else { return isPrintable || text.unicodeScalars.allSatisfy(\.isPlainText) }
+        return isPrintable && text.utf8.contains { (0x30...0x39).contains($0) || (0x61...0x7A).contains($0 | 32) }
     }
 }
 
@@ -126,37 +125,39 @@ package struct Message: Hashable, Sendable {
     ///
     /// - Parameter providers: the FX provider's participants.
     package func checked(against record: Instruction, key: AccountKey, providers: [ParticipantID] = []) -> Message? {
+        guard let source = record.sourceLegID(ifPaidBy: providers) else {
+            return fits(record, delivering: record.order?.amount, key: key) ? self : nil
+        }
+        guard id.transaction == source, destination?.currency == Money.letters(record.currency),
+            let currency = CurrencyCode(number: record.currency)
+        else { return nil }
+        // The provider pays this leg, so the payer's account and the price are not its facts.
         var message = self
+        message.id = PaymentID(record.id)
+        message.amount = record.amount
+        message.currency = currency
+        message.debtor = Party(name: debtor?.name)
+        message.iso20022 = nil
+        return message.fits(record, delivering: record.amount, key: key) ? message : nil
+    }
+
+    /// - Parameter delivered: what the payee of an exchange gets.
+    fileprivate func fits(_ record: Instruction, delivering delivered: UInt64?, key: AccountKey) -> Bool {
         func fits(_ party: Party?, _ participant: ParticipantID, _ token: UInt64) -> Bool {
             party?.participant ?? participant == participant
                 && party?.account.map { key.token(of: $0, at: participant) } ?? token == token
         }
-        let source = record.sourceLegID(ifPaidBy: providers)
-        if let source {
-            guard message.id.transaction == source, message.destination?.currency == Money.letters(record.currency),
-                let currency = CurrencyCode(number: record.currency)
-            else { return nil }
-            // The provider pays this leg, so the payer's account and the price are not its facts.
-            message.id = PaymentID(record.id)
-            message.amount = record.amount
-            message.currency = currency
-            message.debtor = Party(name: message.debtor?.name)
-            message.iso20022 = nil
-        }
         // The legs of an exchange have other fields in place of merchant and reference.
-        let delivered = source == nil ? record.order?.amount : record.amount
-        guard message.id.transaction == record.id, message.id.names(record), message.amount == record.amount,
-            message.currency.number == record.currency, message.hasNotice(of: record),
-            message.original?.transaction == record.refund?.original ?? record.notice?.about,
-            message.destination?.amount == delivered.map({ "\($0)" }),
-            message.bill.map(record.namesBill) ?? true,
-            fits(message.debtor, record.id.debtor, record.debtorAccount),
-            fits(message.creditor, record.order?.payee ?? record.creditor, record.creditorAccount)
-        else { return nil }
+        guard id.transaction == record.id, id.names(record), amount == record.amount,
+            currency.number == record.currency, hasNotice(of: record),
+            original?.transaction == record.refund?.original ?? record.notice?.about,
+            destination?.amount == delivered.map({ "\($0)" }), bill.map(record.namesBill) ?? true,
+            fits(debtor, record.id.debtor, record.debtorAccount),
+            fits(creditor, record.order?.payee ?? record.creditor, record.creditorAccount)
+        else { return false }
         // The acquirer credits a merchant by its number. With an account too, it could credit one and tell the other.
-        let paysMerchant = record.product == .payment && record.merchant != 0 || message.destination?.merchant != nil
-        if paysMerchant, message.creditor?.account != nil { return nil }
-        return message
+        let paysMerchant = record.product == .payment && record.merchant != 0 || destination?.merchant != nil
+        return !paysMerchant || creditor?.account == nil
     }
 
     /// Whether this message and a new payment with its reference may stand for one order. Only the record has the
@@ -179,6 +180,14 @@ package final class SharedMessage: Sendable {
     package let value: Message
 
     package init(_ value: Message) { self.value = value }
+
+    /// As `Message.checked`.
+    package func checked(against record: Instruction, key: AccountKey, providers: [ParticipantID]) -> SharedMessage? {
+        guard record.sourceLegID(ifPaidBy: providers) == nil else {
+            return value.checked(against: record, key: key, providers: providers).map(SharedMessage.init)
+        }
+        return value.fits(record, delivering: record.order?.amount, key: key) ? self : nil
+    }
 }
 
 extension Instruction {

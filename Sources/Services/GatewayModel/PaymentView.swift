@@ -43,7 +43,7 @@ package struct PaymentView: Sendable {
         self.init(record, decision, shared: message.map(SharedMessage.init), id: id)
     }
 
-    private init(_ record: Instruction, _ decision: Decision?, shared: SharedMessage?, id: PaymentID?) {
+    package init(_ record: Instruction, _ decision: Decision?, shared: SharedMessage?, id: PaymentID? = nil) {
         self.id = shared?.value.id ?? id ?? PaymentID(record.id)
         self.record = record
         self.decision = decision
@@ -58,7 +58,7 @@ package struct PaymentView: Sendable {
     }
 
     package init(_ submission: Submission, _ decision: Decision?) {
-        self.init(submission.record, decision, shared: submission.shared, id: nil)
+        self.init(submission.record, decision, shared: submission.shared)
     }
 
     package var outcome: Outcome? { decision?.outcome }

@@ -2,6 +2,7 @@ import CSuanpanJansson
 import Glibc
 
 private typealias JSONTree = UnsafeMutablePointer<json_t>
+private typealias JSONBlocks = UnsafeMutablePointer<suanpan_json_block>
 
 /// Why some bytes are no JSON. It quotes none of them, because they may be personal data.
 package struct JSONError: Error, CustomStringConvertible {
@@ -32,7 +33,9 @@ package enum JSONValue: Sendable {
 
     static func validate(_ bytes: [UInt8]) throws(JSONError) { _ = try JSONDocument(bytes[...]) }
 
-    fileprivate static func read(_ bytes: UnsafeRawBufferPointer) throws(JSONError) -> JSONTree {
+    private static let useBlocks: Void = suanpan_json_use_blocks()
+
+    fileprivate static func read(_ bytes: UnsafeRawBufferPointer) throws(JSONError) -> (JSONTree, JSONBlocks?) {
         // Jansson has no integers above 2⁶³, but files have them.
         let flags = JSON_REJECT_DUPLICATES | JSON_DECODE_ANY | JSON_DECODE_INT_AS_REAL | JSON_ALLOW_NUL
         // Jansson skips a zero byte after a number.
@@ -43,7 +46,10 @@ package enum JSONValue: Sendable {
         // RFC 8259 lets a parser skip a byte order mark, which Windows programs write.
         let text = UnsafeRawBufferPointer(rebasing: bytes.dropFirst(bytes.starts(with: TextEncoding.utf8Mark) ? 3 : 0))
         guard let start = text.baseAddress else { throw JSONError(reason: "the text ends too early", place: (1, 1)) }
-        if let tree = json_loadb(start, text.count, Int(flags), &error) { return tree }
+        useBlocks
+        var blocks: JSONBlocks?
+        if let tree = suanpan_json_load(start, text.count, Int(flags), &error, &blocks) { return (tree, blocks) }
+        suanpan_json_free(blocks)
         let reason =
             switch json_error_code(&error) as json_error_code {
             case json_error_duplicate_key: "an object has this key twice"
@@ -85,12 +91,15 @@ package enum JSONValue: Sendable {
 
 private final class JSONDocument {
     let root: JSONTree
+    private let blocks: JSONBlocks?
 
     init(_ bytes: ArraySlice<UInt8>) throws(JSONError) {
-        root = try bytes.withUnsafeBytes { bytes in Result { () throws(JSONError) in try JSONValue.read(bytes) } }.get()
+        (root, blocks) = try bytes.withUnsafeBytes { bytes in
+            Result { () throws(JSONError) in try JSONValue.read(bytes) }
+        }.get()
     }
 
-    deinit { json_decref(root) }
+    deinit { suanpan_json_free(blocks) }
 }
 
 /// An object in Jansson's own tree. A reader that knows its fields needs no `JSONValue` of the whole.
@@ -104,8 +113,8 @@ package struct JSONObject {
         self.init(document.root, in: document)
     }
 
-    private init?(_ tree: JSONTree?, in document: JSONDocument) {
-        guard let tree, tree.pointee.type == JSON_OBJECT else { return nil }
+    private init?(_ tree: JSONTree, in document: JSONDocument) {
+        guard tree.pointee.type == JSON_OBJECT else { return nil }
         self.document = document
         self.tree = tree
     }
@@ -117,13 +126,17 @@ package struct JSONObject {
         return fields.prefix(count).map { String(cString: json_object_iter_key($0)) }
     }
 
-    private func field(_ name: String) -> JSONTree? { name.withCString { json_object_get(tree, $0) } }
+    package subscript(name: String) -> Field? {
+        name.withCString { json_object_get(tree, $0) }.map { Field(document: document, tree: $0) }
+    }
 
-    /// `nil` if the object lacks the field.
-    package func isNull(_ name: String) -> Bool? { field(name).map { $0.pointee.type == JSON_NULL } }
+    package struct Field {
+        fileprivate let document: JSONDocument
+        fileprivate let tree: JSONTree
 
-    /// `nil` also if the field is nested too deeply.
-    package subscript(name: String) -> JSONValue? { field(name).flatMap { try? JSONValue($0, depth: 1) } }
-
-    package func object(_ name: String) -> JSONObject? { JSONObject(field(name), in: document) }
+        package var isNull: Bool { tree.pointee.type == JSON_NULL }
+        /// `nil` if it is nested too deeply.
+        package var value: JSONValue? { withExtendedLifetime(document) { try? JSONValue(tree, depth: 1) } }
+        package var object: JSONObject? { JSONObject(tree, in: document) }
+    }
 }

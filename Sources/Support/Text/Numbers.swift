@@ -1,8 +1,27 @@
 extension BinaryInteger {
-    /// The number with zeros in front, up to a width: `7.zeroPadded(2)` is `07`.
-    @inlinable package func zeroPadded(_ width: Int, radix: Int = 10) -> String {
-        let digits = String(self, radix: radix)
-        return digits.utf8.count < width ? String(repeating: "0", count: width - digits.utf8.count) + digits : digits
+    /// The number's magnitude with zeros in front, up to a width: `7.zeroPadded(2)` is `07`.
+    @inlinable @inline(__always) package func zeroPadded(_ width: Int, radix: Int = 10) -> String {
+        let length = magnitude.length(radix: Magnitude(radix), atLeast: width)
+        return String(unsafeUninitializedCapacity: length) { text in
+            magnitude.writeDigits(radix: Magnitude(radix), to: UnsafeMutableBufferPointer(rebasing: text[..<length]))
+            return length
+        }
+    }
+
+    @inlinable @inline(__always) func length(radix: Self, atLeast width: Int) -> Int {
+        var (rest, length) = (self, 1)
+        while rest >= radix { (rest, length) = (rest / radix, length + 1) }
+        return Swift.max(length, width)
+    }
+
+    /// Fills the whole buffer.
+    @inlinable @inline(__always) func writeDigits(radix: Self, to text: UnsafeMutableBufferPointer<UInt8>) {
+        var rest = self
+        for at in text.indices.reversed() {
+            let digit = UInt8(truncatingIfNeeded: rest % radix)
+            text[at] = digit + (digit < 10 ? UInt8(ascii: "0") : UInt8(ascii: "a") - 10)
+            rest /= radix
+        }
     }
 
     /// The number with a comma between thousands: `14,870`.

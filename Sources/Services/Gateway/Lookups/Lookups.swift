@@ -27,17 +27,22 @@ final class Lookups: GatewayPart {
     func views(of lines: [PaymentNotification]) async throws -> [PaymentView] {
         var found = try await messages(of: lines)
         let purchases = lines.indices.compactMap { at in
-            lines[at].payment.sourceLegID == nil ? nil : found[at]?.destination?.merchantID.map { (at: at, shop: $0) }
+            lines[at].payment.sourceLegID == nil
+                ? nil : found[at]?.value.destination?.merchantID.map { (at: at, shop: $0) }
         }
         let shops = purchases.isEmpty ? [:] : try await reader.merchants(Set(purchases.map(\.shop)))
-        for (at, id) in purchases { found[at]?.checkMerchant(shops[id], paidBy: lines[at].payment) }
-        return lines.indices.map { PaymentView(lines[$0].payment, lines[$0].decision, message: found[$0]) }
+        for (at, id) in purchases {
+            var message = found[at]?.value
+            message?.checkMerchant(shops[id], paidBy: lines[at].payment)
+            found[at] = message.map(SharedMessage.init)
+        }
+        return lines.indices.map { PaymentView(lines[$0].payment, lines[$0].decision, shared: found[$0]) }
     }
 
-    private func messages(of lines: [PaymentNotification]) async throws -> [Message?] {
+    private func messages(of lines: [PaymentNotification]) async throws -> [SharedMessage?] {
         let providers = context.exchange?.participants ?? []
         var unread: [(position: Int, name: MessageKey)] = []
-        var found = lines.enumerated().map { position, line -> Message? in
+        var found = lines.enumerated().map { position, line -> SharedMessage? in
             guard let digest = line.payment.messageDigest else { return nil }
             let name = MessageKey(id: line.payment.sourceLegID(ifPaidBy: providers) ?? line.payment.id, digest: digest)
             if let recent = recentMessages[name] {
@@ -48,10 +53,11 @@ final class Lookups: GatewayPart {
         }
         for case (let (position, name), let bytes?) in zip(unread, try await messages.get(unread.map(\.name))) {
             let line = lines[position]
-            found[position] = Message(bytes: bytes, of: line.payment, key: key, providers: providers)
+            found[position] = Message(bytes: bytes, of: line.payment, key: key, providers: providers).map(
+                SharedMessage.init)
             // The response to a request and its last event follow soon. A destination leg has an altered message.
             if line.decision.outcome == .reserved, name.id == line.payment.id, let message = found[position] {
-                recentMessages.add(SharedMessage(message), as: name, bytes: bytes.count)
+                recentMessages.add(message, as: name, bytes: bytes.count)
             }
         }
         return found

@@ -22,9 +22,9 @@ final class RecentMessages: Sendable {
     private static let bytesOfGeneration = 8 << 20
     private let state = Mutex(Generations())
 
-    subscript(key: MessageKey) -> Message? {
+    subscript(key: MessageKey) -> SharedMessage? {
         guard let entry = state.withLock({ $0.new[key] ?? $0.old[key] }), .now < entry.expiry else { return nil }
-        return entry.message.value
+        return entry.message
     }
 
     /// - Parameter bytes: the length of the stored message.

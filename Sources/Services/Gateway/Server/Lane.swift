@@ -14,7 +14,17 @@ final class Lane: TaskExecutor {
         /// Whether the lane's thread will look at this state again.
         var isAwake = false
         var deliveries: [@Sendable () -> Void] = []
+        /// The tasks that have not ended.
+        var open = 0
+        /// Whether the event loop is starting a task, and whether its timer will wake the lane.
+        var isStarting = false
+        var hasTimer = false
     }
+
+    /// With so many open requests, a further one waits for others: a little for each of them, and up to a limit.
+    private static let busy = (
+        requests: 8, waitOfEach: TimeAmount.microseconds(50), longestWait: TimeAmount.milliseconds(3)
+    )
 
     private let queue = DispatchQueue(label: "caller")
     private let state = Mutex(State())
@@ -29,12 +39,30 @@ final class Lane: TaskExecutor {
 
     /// - Parameter work: returns what the event loop is to do with its result.
     func start(_ work: @escaping @Sendable () async -> @Sendable () -> Void) -> Task<Void, Never> {
-        Tenant.$current.withValue(tenant) {
+        state.withLock { $0.isStarting = true }
+        let task = Tenant.$current.withValue(tenant) {
             Task(executorPreference: self) {
                 let delivery = await work()
-                self.add { $0.deliveries.append(delivery) }
+                self.add {
+                    $0.deliveries.append(delivery)
+                    $0.open -= 1
+                }
             }
         }
+        let others = state.withLock { state -> Int? in
+            defer { state.open += 1 }
+            state.isStarting = false
+            return state.isAwake || exchange(&state.hasTimer, with: true) ? nil : state.open
+        }
+        guard let others else { return task }
+        let wake: @Sendable () -> Void = { self.add { $0.hasTimer = false } }
+        // The event loop first reads all sockets that are ready.
+        if others < Self.busy.requests {
+            loop.execute(wake)
+        } else {
+            loop.scheduleTask(in: min(Self.busy.waitOfEach * others, Self.busy.longestWait), wake)
+        }
+        return task
     }
 
     func enqueue(_ job: consuming ExecutorJob) {
@@ -43,13 +71,13 @@ final class Lane: TaskExecutor {
     }
 
     private func add(_ change: (inout State) -> Void) {
-        let wasAwake = state.withLock { state in
+        let needsWaking = state.withLock { state in
             change(&state)
-            return exchange(&state.isAwake, with: true)
+            // `start` sees to it.
+            if state.isStarting || state.jobs.isEmpty && state.deliveries.isEmpty { return false }
+            return !exchange(&state.isAwake, with: true)
         }
-        guard !wasAwake else { return }
-        // The event loop first reads all sockets that are ready.
-        if loop.inEventLoop { loop.execute { self.queue.async(execute: self.run) } } else { queue.async(execute: run) }
+        if needsWaking { queue.async(execute: run) }
     }
 
     @Sendable private func run() {

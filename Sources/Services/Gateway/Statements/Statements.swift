@@ -30,6 +30,8 @@ struct BookedLines: Sendable {
         var times: ClosedRange<WallTime>?
     }
 
+    private static let linesOfStep = 200
+
     private let inbox: Inbox
     private let window: WindowID
     private let expected: Sums?
@@ -51,7 +53,7 @@ struct BookedLines: Sendable {
     /// The next lines; `nil` after the last one.
     mutating func next() async throws -> [PaymentNotification]? {
         var lines: [PaymentNotification] = []
-        while lines.count < Events.eventsOfStep {
+        while lines.count < Self.linesOfStep {
             while let at = shards.firstIndex(where: \.page.isEmpty) {
                 try Task.checkCancellation()
                 let page = try await inbox.lines(
