@@ -7,16 +7,20 @@ typedef struct suanpan_json_block {
     size_t size, used;
 } __attribute__((aligned(16))) suanpan_json_block;
 
-static __thread suanpan_json_block *suanpan_json_newest;
+// Swift emits no global variable of a header.
+static inline suanpan_json_block **suanpan_json_newest(void) {
+    static __thread suanpan_json_block *newest;
+    return &newest;
+}
 
 static inline void *suanpan_json_allocate(size_t count) {
     count = (count + 15) & ~(size_t)15;
-    suanpan_json_block *block = suanpan_json_newest;
+    suanpan_json_block **newest = suanpan_json_newest(), *block = *newest;
     if (!block || block->size - block->used < count) {
         size_t size = count + (block ? block->size / 2 : 0) + 4000;
         if (!(block = malloc(sizeof *block + size))) return NULL;
-        *block = (suanpan_json_block){suanpan_json_newest, size, 0};
-        suanpan_json_newest = block;
+        *block = (suanpan_json_block){*newest, size, 0};
+        *newest = block;
     }
     block->used += count;
     return (char *)(block + 1) + block->used - count;
@@ -31,8 +35,8 @@ static inline void suanpan_json_use_blocks(void) { json_set_alloc_funcs(suanpan_
 static inline json_t *suanpan_json_load(
     const void *text, size_t count, size_t flags, json_error_t *error, suanpan_json_block **blocks) {
     json_t *root = json_loadb(text, count, flags, error);
-    *blocks = suanpan_json_newest;
-    suanpan_json_newest = NULL;
+    *blocks = *suanpan_json_newest();
+    *suanpan_json_newest() = NULL;
     return root;
 }
 
