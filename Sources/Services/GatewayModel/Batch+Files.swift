@@ -53,6 +53,12 @@ extension Batch {
         if text.utf8.allSatisfy({ (0x30...0x39).contains($0) }) {
             return text.utf8.count > 11 || text.utf8.count > 1 && text.utf8.first == 0x30
         }
+        // Most names and texts end here.
+        if text.utf8.count > 4, case let start = text.prefix(3), start.prefix(2).allSatisfy(\.isLetter),
+            start != "Err", !months.contains(start.lowercased())
+        {
+            return false
+        }
         if String(text.drop { $0 == "'" }).spoilage != nil { return true }
         let bare = text.drop { ["'", " ", ".", ",", "(", "$"].contains($0) }
         let start = bare.prefix(3).lowercased()

@@ -17,7 +17,8 @@ static inline void *suanpan_json_allocate(size_t count) {
     count = (count + 15) & ~(size_t)15;
     suanpan_json_block **newest = suanpan_json_newest(), *block = *newest;
     if (!block || block->size - block->used < count) {
-        size_t size = count + (block ? block->size / 2 : 0) + 4000;
+        // glibc keeps blocks of up to 1 KiB in a cache of the thread.
+        size_t size = count > 992 ? count : 992;
         if (!(block = malloc(sizeof *block + size))) return NULL;
         *block = (suanpan_json_block){*newest, size, 0};
         *newest = block;

@@ -10,7 +10,7 @@ final class GroupCommit<Key: Hashable & Sendable, Item: Sendable, Reply: Sendabl
     }
 
     private enum Turn {
-        case lead(followers: [Waiter])
+        case lead
         case done([Reply])
     }
 
@@ -31,11 +31,14 @@ final class GroupCommit<Key: Hashable & Sendable, Item: Sendable, Reply: Sendabl
                 waiting[key] = []
                 return true
             }
-            if isAlone { continuation.resume(returning: .lead(followers: [])) }
+            if isAlone { continuation.resume(returning: .lead) }
         }
         switch turn {
         case .done(let replies): return replies
-        case .lead(let followers):
+        case .lead:
+            // The other requests of its bunch get here first.
+            await Task.yield()
+            let followers = waiting.withLock { $0.updateValue([], forKey: key) ?? [] }
             let committed = await commit(followers.reduce(into: items) { $0 += $1.items })
             startNextGroup(of: key)
             var replies = await finish(committed)
@@ -50,11 +53,11 @@ final class GroupCommit<Key: Hashable & Sendable, Item: Sendable, Reply: Sendabl
     }
 
     private func startNextGroup(of key: Key) {
-        let group = waiting.withLock { waiting in
-            let group = waiting[key] ?? []
-            waiting[key] = group.isEmpty ? nil : []
-            return group
+        let leader = waiting.withLock { waiting -> Waiter? in
+            if waiting[key]?.isEmpty == false { return waiting[key]?.removeFirst() }
+            waiting[key] = nil
+            return nil
         }
-        group.first?.continuation.resume(returning: .lead(followers: Array(group.dropFirst())))
+        leader?.continuation.resume(returning: .lead)
     }
 }

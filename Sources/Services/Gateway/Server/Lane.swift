@@ -7,7 +7,7 @@ import Synchronization
 /// they use one core at most, and wait behind each other instead of before those of other callers.
 ///
 /// Requests and responses cross between the event loop and the lane in bunches, because waking the other thread for
-/// each would cost more than reading it.
+/// each would cost more than reading it. The payments of a bunch also share a commit and a submit.
 final class Lane: TaskExecutor {
     private struct State {
         var jobs: [UnownedJob] = []
@@ -16,15 +16,16 @@ final class Lane: TaskExecutor {
         var deliveries: [@Sendable () -> Void] = []
         /// The tasks that have not ended.
         var open = 0
-        /// Whether the event loop is starting a task, and whether its timer will wake the lane.
+        /// Whether the event loop is making a task.
         var isStarting = false
-        var hasTimer = false
+        /// The first steps of the next bunch.
+        var bunch: [UnownedJob] = []
     }
 
-    /// With so many open requests, a further one waits for others: a little for each of them, and up to a limit.
-    private static let busy = (
-        requests: 8, waitOfEach: TimeAmount.microseconds(50), longestWait: TimeAmount.milliseconds(3)
-    )
+    /// With so many open requests, a bunch waits for more: a little for each open one, and up to a limit.
+    private static let busyRequests = 8
+    private static let waitOfEach = TimeAmount.microseconds(100)
+    private static let longestWait = TimeAmount.milliseconds(6)
 
     private let queue = DispatchQueue(label: "caller")
     private let state = Mutex(State())
@@ -39,7 +40,11 @@ final class Lane: TaskExecutor {
 
     /// - Parameter work: returns what the event loop is to do with its result.
     func start(_ work: @escaping @Sendable () async -> @Sendable () -> Void) -> Task<Void, Never> {
-        state.withLock { $0.isStarting = true }
+        let (others, beginsBunch) = state.withLock { state in
+            state.isStarting = true
+            state.open += 1
+            return (state.open - 1, state.bunch.isEmpty)
+        }
         let task = Tenant.$current.withValue(tenant) {
             Task(executorPreference: self) {
                 let delivery = await work()
@@ -49,33 +54,33 @@ final class Lane: TaskExecutor {
                 }
             }
         }
-        let others = state.withLock { state -> Int? in
-            defer { state.open += 1 }
-            state.isStarting = false
-            return state.isAwake || exchange(&state.hasTimer, with: true) ? nil : state.open
+        state.withLock { $0.isStarting = false }
+        guard beginsBunch else { return task }
+        let release: @Sendable () -> Void = {
+            self.add { state in
+                let bunch = exchange(&state.bunch, with: [])
+                state.jobs += bunch
+            }
         }
-        guard let others else { return task }
-        let wake: @Sendable () -> Void = { self.add { $0.hasTimer = false } }
         // The event loop first reads all sockets that are ready.
-        if others < Self.busy.requests {
-            loop.execute(wake)
+        if others < Self.busyRequests {
+            loop.execute(release)
         } else {
-            loop.scheduleTask(in: min(Self.busy.waitOfEach * others, Self.busy.longestWait), wake)
+            loop.scheduleTask(in: min(Self.waitOfEach * others, Self.longestWait), release)
         }
         return task
     }
 
     func enqueue(_ job: consuming ExecutorJob) {
         let job = UnownedJob(job)
-        add { $0.jobs.append(job) }
+        let isInLoop = loop.inEventLoop
+        add { if isInLoop, $0.isStarting { $0.bunch.append(job) } else { $0.jobs.append(job) } }
     }
 
     private func add(_ change: (inout State) -> Void) {
         let needsWaking = state.withLock { state in
             change(&state)
-            // `start` sees to it.
-            if state.isStarting || state.jobs.isEmpty && state.deliveries.isEmpty { return false }
-            return !exchange(&state.isAwake, with: true)
+            return !(state.jobs.isEmpty && state.deliveries.isEmpty) && !exchange(&state.isAwake, with: true)
         }
         if needsWaking { queue.async(execute: run) }
     }
