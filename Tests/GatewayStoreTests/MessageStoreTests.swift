@@ -126,7 +126,7 @@ struct MessageStoreTests {
     func retriesHideNoOtherMessageOfTheirID(kind: Place.Kind) async throws {
         let place = try await Place(kind)
         let (store, first, retried) = (try place.open(), row(1), row(1, text: "retried"))
-        try await store.put([first] + repeatElement(retried, count: 50))
+        try await store.put([first] + repeatElement(retried, count: 5_000))
         let search = RivalSearch(days: testDay...testDay.next, sequences: [1], harmless: [])
         // The second search reads what the deletion has swept.
         for _ in 1...2 {

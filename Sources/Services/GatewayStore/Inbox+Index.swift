@@ -36,6 +36,7 @@ extension InboxFile {
     fileprivate func lines(
         of participant: ParticipantID, under words: [UInt64], tags: ClosedRange<Int64> = 0 ... .max, limit: Int = .max
     ) throws -> [PaymentNotification] {
+        try replaceOrdinaryIndexes()
         let reader = try index.reader()
         let select = try database.statement(
             "SELECT line FROM events WHERE participant = $1 AND shard = $2 AND position = $3")
@@ -59,8 +60,9 @@ extension InboxFile {
     }
 
     /// Release 0.1.0 makes two ordinary indexes, also in a file that has the deferred one, which it does not fill.
+    /// This takes time and space, so the file opens without it: each payment waits for that.
     func replaceOrdinaryIndexes() throws {
-        guard try !database.run("SELECT 1 FROM sqlite_master WHERE name = 'sequences'").isEmpty else { return }
+        guard hasOrdinaryIndexes else { return }
         // SQLite has no function that reads a number from bytes. `$1` has the bytes 1 to 255.
         func number(at offset: Int, size: Int) -> String {
             let bytes = (0..<size).map { "(instr($1, \(Self.field(at: offset + $0, size: 1))) << \(8 * $0))" }
@@ -72,11 +74,12 @@ extension InboxFile {
                 (\(number(at: 0, size: 4)) << 16) + shard, position FROM events
             WHERE \(Self.field(at: 47, size: 1)) = x'02' AND participant = \(number(at: 40, size: 4))
             """
-        try database.transaction {
+        try transaction {
             // The new index takes the pages of the old ones.
             for name in ["sequences", "aliases"] { try database.run("DROP INDEX IF EXISTS \(name)") }
             try index.replaceAll(with: query, .bytes(Array(1...255)))
         }
+        hasOrdinaryIndexes = false
     }
 }
 

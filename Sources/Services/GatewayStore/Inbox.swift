@@ -170,11 +170,12 @@ package final class Inbox: Sendable {
         }
     }
 
-    /// Deletes what was decided before this day.
+    /// Deletes what was decided before this day, and then has room to replace the indexes of release 0.1.0.
     package func delete(before day: BusinessDay) async throws {
         for participant in try await run({ $0.participants }) {
             while !Task.isCancelled, try await run({ try $0.deleteSome(of: participant, before: day) }) {}
         }
+        try await run { try $0.replaceOrdinaryIndexes() }
     }
 
     // MARK: - Halts

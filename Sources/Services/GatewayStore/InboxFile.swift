@@ -60,6 +60,8 @@ final class InboxFile {
     let database: SQLite
     /// Finds events by sequence and by alias.
     let index: DeferredIndex
+    /// Whether release 0.1.0 has had the file. Then `index` is incomplete until `replaceOrdinaryIndexes`.
+    var hasOrdinaryIndexes = false
     let topology: ClusterTopology
     /// For each shard, from shard 1.
     private var progress: [[ParticipantID: Progress]]
@@ -80,7 +82,7 @@ final class InboxFile {
         guard try database.run("SELECT id FROM cluster").first?[0].bytes == cluster else {
             throw StoreError("\(path) belongs to another cluster", isDamage: true)
         }
-        try replaceOrdinaryIndexes()
+        hasOrdinaryIndexes = try !database.run("SELECT 1 FROM sqlite_master WHERE name = 'sequences'").isEmpty
         halt = try database.run("SELECT epoch, has_missed_events FROM halt").first.map {
             Inbox.Halt(epoch: Epoch(.init(clamping: $0[0].integer)), hasMissedEvents: $0[1].integer != 0)
         }
@@ -136,7 +138,7 @@ final class InboxFile {
                 concerned.insert(participant)
             }
         }
-        try index.add(entries)
+        if !hasOrdinaryIndexes { try index.add(entries) }
         for participant in continued {
             progress[at][participant, default: Progress()].next = until
             guard let day = batch.gapsThrough else { continue }
@@ -393,7 +395,7 @@ final class InboxFile {
                 try database.run(
                     "DELETE FROM events WHERE participant = $1 AND shard = $2 AND position <= $3", who, Value(at + 1),
                     Value(last.line.position))
-                try index.add(removals)
+                if !hasOrdinaryIndexes { try index.add(removals) }
                 // A business day may be opened up to two days before its date.
                 try noteGap(of: participant, through: day.next)
                 try save(participant, at)

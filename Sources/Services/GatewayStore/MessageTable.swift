@@ -121,8 +121,6 @@ final class AppendedMessageTable: MessageTable {
     static let version: UInt64 = 2
     static let definitions =
         ["CREATE TABLE messages (number INTEGER PRIMARY KEY, id, digest, body)"] + DeferredIndex.tables("keys")
-    /// A search looks at so many rows of an id at least. Retries must not hide its other messages.
-    private static let leastRows = 1_000
 
     private let file: SQLite
     private var index: DeferredIndex
@@ -183,20 +181,15 @@ final class AppendedMessageTable: MessageTable {
             let index = try index.reader()
             let select = try file.statement("SELECT id, digest FROM messages WHERE number = $1")
             for id in ids where keys.count < limit {
-                var (found, rows) = (Set<Int64>(), 0)
-                try index.forEach(of: Self.key(id)) { tag, number in
-                    rows += 1
-                    if found.contains(tag) { return rows < max(most, Self.leastRows) }
+                let end = keys.count + min(most, limit - keys.count)
+                try index.forEachTag(of: Self.key(id)) { _, number in
                     try select.bind(number).run { row in
-                        if let key = MessageKey(id: row.bytes(0), digest: row.bytes(1)), key.id == id,
-                            Self.tag(key.digest) == tag
-                        {
+                        if let key = MessageKey(id: row.bytes(0), digest: row.bytes(1)), key.id == id {
                             keys.append(key)
-                            found.insert(tag)
                         }
                         return false
                     }
-                    return found.count < most
+                    return keys.count < end
                 }
             }
         }

@@ -165,6 +165,29 @@ package final class DeferredIndex {
             }
         }
 
+        /// Passes on each tag of a key once, with its newest value, until `body` returns false. It does not matter
+        /// how many values a tag has.
+        package func forEachTag(of key: Key, _ body: (Int64, Int64) throws -> Bool) throws {
+            var seen: Set<Int64> = []
+            var last: Int64?
+            var at = index.copy.newest[key] ?? -1
+            while at >= 0 {
+                let (entry, older) = index.copy.entries[Int(at)]
+                if entry.tag != last, seen.insert(entry.tag).inserted, try !body(entry.tag, entry.signedValue) {
+                    return
+                }
+                (last, at) = (entry.tag, older)
+            }
+            var highest: Int64? = .max
+            while let upper = highest.take() {
+                try select.bind(key.first).bind(key.second).bind(Int64.min).bind(upper).run { row in
+                    let tag = row.integer(0)
+                    if try seen.contains(tag) || body(tag, row.integer(1)), tag > .min { highest = tag - 1 }
+                    return false
+                }
+            }
+        }
+
         package func hasKey(beginningWith word: UInt64) throws -> Bool {
             let first = Int64(bitPattern: word)
             let statement = "SELECT tag FROM \(index.name) WHERE first = $1 LIMIT 1"
@@ -175,7 +198,9 @@ package final class DeferredIndex {
 
     package func reader() throws -> Reader {
         let progress = try progress()
-        if copy.start != progress.start { copy = Copy(start: progress.start) }
+        if copy.start != progress.start || copy.start + copy.entries.count > progress.end {
+            copy = Copy(start: progress.start)
+        }
         try readLog(copy.start + copy.entries.count..<progress.end) { entry in
             let at = Int32(copy.entries.count)
             let older = entry.signedValue < 0 ? nil : copy.newest.updateValue(at, forKey: entry.key)

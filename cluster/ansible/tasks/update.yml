@@ -60,23 +60,28 @@
       ansible.builtin.copy: {src: "{{ suanpan_package | realpath }}", dest: /var/cache/suanpan.deb, mode: "0644"}
       when: package is changed
 
-    # A program of release 0.1.0 has no such check.
     - name: Check that the new gateway can connect to its store
-      ansible.builtin.shell:
-        cmd: |
-          set -e
-          work=$(mktemp -d /var/tmp/suanpan-XXXXXX)
-          trap 'rm -rf "$work"' EXIT
-          cat >$work/gateway.yaml
-          program={{ '$work/new' if package is changed else '' }}/usr/bin/suanpan
-          {{ 'dpkg-deb --extract /var/cache/suanpan.deb $work/new' if package is changed else '' }}
-          chown -R suanpan $work
-          if $program gateway run --help | grep -q -e --check-store; then
-              runuser --user suanpan -- $program gateway --check-store --dir $work
-          fi
-        stdin: "{{ lookup('file', suanpan_workspace ~ '/gateway.yaml') }}"
       when: verb == 'restart' and 'suanpan-gateway' in units
-      changed_when: false
+      block:
+        # It may have a password, which Ansible would log as a part of a command.
+        - name: Copy the gateway's settings for the check
+          ansible.builtin.copy:
+            {src: "{{ suanpan_workspace }}/gateway.yaml", dest: /var/cache/suanpan-gateway.yaml, mode: "0600"}
+          diff: false
+          changed_when: false
+        # A program of release 0.1.0 has no such check.
+        - name: Connect
+          ansible.builtin.shell: |
+            set -e
+            work=$(mktemp -d /var/tmp/suanpan-XXXXXX)
+            trap 'rm -rf "$work"' EXIT
+            mv /var/cache/suanpan-gateway.yaml $work/gateway.yaml
+            program={{ '$work/new' if package is changed else '' }}/usr/bin/suanpan
+            {{ 'dpkg-deb --extract /var/cache/suanpan.deb $work/new' if package is changed else '' }}
+            chown -R suanpan $work
+            help=$($program gateway run --help)
+            case $help in *--check-store*) runuser --user suanpan -- $program gateway --check-store --dir $work ;; esac
+          changed_when: false
 
     # The units are in the package, so they always fit the program, also when an older package comes back.
     - name: Install the package

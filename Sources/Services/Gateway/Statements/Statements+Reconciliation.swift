@@ -1,6 +1,7 @@
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanGatewayModel
+import SuanpanGatewayStore
 import SuanpanHTTP
 import SuanpanSettlement
 import SuanpanText
@@ -30,8 +31,9 @@ extension Statements {
         var collector = StatementCollector(participant: statement.participant, window: statement.window)
         var unlisted: [TransactionID: PaymentID] = [:]
         // A partial list needs only its own payments.
-        if isPartial {
-            let own = try await inbox.lines(of: statement.participant, sequences: listed.map(\.sequence))
+        for part in isPartial ? Set(listed.map(\.sequence)).sorted().parts(of: 100) : [] {
+            try Task.checkCancellation()
+            let own = try await inbox.lines(of: statement.participant, sequences: Array(part))
             collector.receive(own.filter { listed.contains($0.payment.id) && $0.movesFunds(of: statement.participant) })
         }
         var lines = lines(of: statement)
