@@ -189,7 +189,8 @@ struct GatewayOutputTests {
             try sponsor.caller.post("/v1/statements/3002/2/reconciliation", list).json["differences"] as? Int == 100_000
         )
         // A million lines, of which the statement has one.
-        let others = (2_000_001...3_000_000).map { "3001-3001-\(payer.day.compactText)-\($0),1\n" }.joined()
+        let prefix = payer.id("")
+        let others = (2_000_001...3_000_000).map { "\(prefix)\($0),1\n" }.joined()
         let partial = try sponsor.caller.post("/v1/statements/3002/2/reconciliation?partial=true", list + others)
         #expect(partial.json["differences"] as? Int == 1_000_000 && partial.json["listed"] as? Int == 1_000_001)
     }

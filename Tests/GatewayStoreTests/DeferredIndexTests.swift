@@ -33,7 +33,7 @@ struct DeferredIndexTests {
     func agreesWithADictionary(seed: UInt64) throws {
         var random = SeededRandom(seed: seed)
         let folder = TemporaryDirectory()
-        var processes = try (0..<3).map { _ in try Process(folder.path("index")) }
+        var processes = try (0..<3).map { _ in try Process("\(folder.path)/index") }
         var model: [UInt64: Set<[Int64]>] = [:]
         for _ in 0..<1_500 {
             let at = Int.random(in: 0..<3, using: &random)
@@ -54,7 +54,7 @@ struct DeferredIndexTests {
                 }
                 model = next
             } catch is Crash {
-                processes[at] = try Process(folder.path("index"))
+                processes[at] = try Process("\(folder.path)/index")
             }
             let key = UInt64.random(in: 0..<200, using: &random)
             #expect(try processes.randomElement(using: &random)!.find(key).isSuperset(of: model[key] ?? []))

@@ -118,7 +118,7 @@ struct PostgreSQLTests {
         try database.run("SET synchronous_commit = off")
         let write = "INSERT INTO seen VALUES (current_setting('synchronous_commit'))"
         try database.run(write)
-        try database.transaction { try database.run(write) }
+        _ = try database.transaction { try database.run(write) }
         #expect(try await place.psql("TABLE seen", at: place.location) == "on\non\n")
     }
 }
