@@ -90,15 +90,17 @@ final class InboxTests: Sendable {
                 #expect(found == Array(expected))
             }
         }
-        do {
-            let inbox = try open()
-            try await inbox.add(lines, 0..<6)
-            try await check(inbox)
-            _ = try await inbox.page(of: two, last: 1)
+        let inbox = try open()
+        try await inbox.add(lines, 0..<6)
+        try await check(inbox)
+        // A page commits its events.
+        _ = try await inbox.page(of: two, last: 1)
+        for end in ["", "-wal"] {
+            try FileManager.default.copyItem(atPath: "\(folder.path)/inbox\(end)", toPath: "\(folder.path)/older\(end)")
         }
         let older = ["DELETE FROM keys_log", "CREATE INDEX IF NOT EXISTS sequences ON events (participant, sequence)"]
-        _ = try SQLite(path: "\(folder.path)/inbox", setUp: older)
-        try await check(open())
+        _ = try SQLite(path: "\(folder.path)/older", setUp: older)
+        try await check(open("older"))
     }
 
     @Test func theRequestsWithoutAnEndAreFoundBehindManyCredits() async throws {

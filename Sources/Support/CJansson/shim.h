@@ -1,5 +1,6 @@
 #include <jansson.h>
 #include <stdlib.h>
+#include <string.h>
 
 // Jansson allocates several times for each value. Here a document takes its memory from a few blocks, and frees those.
 typedef struct suanpan_json_block {

@@ -1,5 +1,4 @@
 import CSuanpanJansson
-import Glibc
 
 private typealias JSONTree = UnsafeMutablePointer<json_t>
 private typealias JSONBlocks = UnsafeMutablePointer<suanpan_json_block>

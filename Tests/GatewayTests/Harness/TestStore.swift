@@ -29,10 +29,11 @@ struct TestStore {
         try run("DROP TRIGGER IF EXISTS failing" + (isServer ? " ON \(table)" : ""), on: table)
     }
 
-    /// Deletes the messages that contain a text, and returns their number.
+    /// Deletes the messages that contain a text, and returns their number. A retry may have a row of its own.
     func loseMessages(with text: String) throws -> Int {
         let position = isServer ? "position($1::bytea IN body)" : "instr(body, $1)"
-        return try run("DELETE FROM messages WHERE \(position) > 0 RETURNING body", [.bytes(Array(text.utf8))]).count
+        let rows = try run("DELETE FROM messages WHERE \(position) > 0 RETURNING body", [.bytes(Array(text.utf8))])
+        return Set(rows.map { $0[0].bytes }).count
     }
 
     /// The digests of all stored messages.
