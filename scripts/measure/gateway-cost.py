@@ -190,11 +190,13 @@ parser.add_argument("--connections", type=int, help="of the payer; default: 64, 
 parser.add_argument("--seconds", type=float, default=30)
 parser.add_argument("--after", type=int, default=0, help="measure again until the stores have so many payments")
 options = parser.parse_args()
-if store := os.environ.get("SUANPAN_TEST_POSTGRES"):
-    with open(os.environ["SUANPAN_DIR"] + "/gateway.yaml", "a") as file:
-        file.write(f"store: {json.dumps(store)}\n")
-    suanpan("cluster", "down")
-    suanpan("cluster", "up", "--detach")
+settings = pathlib.Path(os.environ["SUANPAN_DIR"]) / "gateway.yaml"
+store = os.environ.get("SUANPAN_TEST_POSTGRES")
+# One payer stands for many, so its limits must not count.
+unlimited = re.sub(r"(?m)^(requestsPerSecond|messageGiBPerDay): .*", r"\1: 1000000", settings.read_text())
+settings.write_text(unlimited + (f"store: {json.dumps(store)}\n" if store else ""))
+suanpan("cluster", "down")
+suanpan("cluster", "up", "--detach")
 suanpan("gateway", "add", str(PAYEE), "--stand-in" if options.pacs008 and not options.bank else "--no-stand-in")
 payer, bank, last_credit = Caller(PAYER), Caller(PAYEE), None
 asyncio.run(measure())
