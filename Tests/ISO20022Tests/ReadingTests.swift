@@ -21,6 +21,30 @@ struct ReadingTests {
         #expect(days == [day])
     }
 
+    /// The digests of stored messages depend on each byte.
+    @Test func theCanonicalFormIsThatOfLibxml2() throws {
+        var random = SeededRandom(seed: 7)
+        let signs = Array("<>&\"' \t\n\r\u{1}\u{85}\u{2028}\u{FFFD}\u{FFFF}a]é王😀".unicodeScalars)
+        func text() -> String {
+            String(
+                String.UnicodeScalarView(
+                    (0..<Int.random(in: 0...6, using: &random)).map { _ in signs.randomElement(using: &random)! }))
+        }
+        func element(depth: Int) -> XMLElement {
+            switch Int.random(in: 0...(depth < 3 ? 3 : 1), using: &random) {
+            case 0: XMLElement("Nm", text())
+            case 1: XMLElement("Amt", text(), attributes: ["Ccy": text()])
+            default:
+                XMLElement(
+                    "Id/Othr", (0..<Int.random(in: 0...3, using: &random)).map { _ in element(depth: depth + 1) })
+            }
+        }
+        for _ in 0..<3_000 {
+            let root = element(depth: 0).in(Bool.random(using: &random) ? MessageType.creditTransfer.namespace : nil)
+            #expect(try Array(#require(root.canonical).utf8) == Array(#require(root.canonicalByLibrary).utf8))
+        }
+    }
+
     @Test func aCreditTransfer() throws {
         let transfer = try #require(transfers(pacs008()).first)
         #expect(transfer.reference == uetr && transfer.day.compactText == "20261123" && transfer.text == "Invoice 42")

@@ -134,7 +134,7 @@ package struct Booking: Sendable {
     }
 
     /// The entry's line in a camt.053.
-    package var text: String { element.line }
+    package var text: String { (element.canonical ?? "") + "\n" }
 }
 
 /// A camt.053 of a closed window, without its entries. It opens with 0, and closes with the sum of the entries.

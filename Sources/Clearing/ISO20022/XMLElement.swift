@@ -73,8 +73,7 @@ package final class XMLElement: Equatable, Sendable {
         XMLElement(name: name, namespace: namespace, attributes: attributes, text: text, children: children)
     }
 
-    /// Exclusive canonical XML. `nil` = there is none, because a namespace is no absolute URI.
-    package var canonical: String? {
+    package var canonicalByLibrary: String? {
         withDocument { document in
             var bytes: UnsafeMutablePointer<xmlChar>?
             let count = xmlC14NDocDumpMemory(document, nil, Int32(XML_C14N_EXCLUSIVE_1_0.rawValue), nil, 0, &bytes)

@@ -53,12 +53,18 @@ extension Batch {
         if text.utf8.allSatisfy({ (0x30...0x39).contains($0) }) {
             return text.utf8.count > 11 || text.utf8.count > 1 && text.utf8.first == 0x30
         }
-        // Most names and texts end here.
-        if text.utf8.count > 4, case let start = text.prefix(3), start.prefix(2).allSatisfy(\.isLetter),
-            start != "Err", !months.contains(start.lowercased())
-        {
-            return false
+        // Most names and texts end here. Characters that begin with 0xE4 to 0xE9 are Chinese.
+        var text = text
+        let isWord = text.withUTF8 { bytes in
+            guard bytes.count > 4 else { return false }
+            let start = String(unsafeUninitializedCapacity: 3) {
+                $0.initialize(fromContentsOf: bytes[..<3].lazy.map { $0 & 0x7F | 0x20 })
+            }
+            return (0xE4...0xE9).contains(bytes[0])
+                || bytes[..<2].allSatisfy { (0x61...0x7A).contains($0 | 0x20) } && start != "err"
+                    && !months.contains(start)
         }
+        if isWord { return false }
         if String(text.drop { $0 == "'" }).spoilage != nil { return true }
         let bare = text.drop { ["'", " ", ".", ",", "(", "$"].contains($0) }
         let start = bare.prefix(3).lowercased()

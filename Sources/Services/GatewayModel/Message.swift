@@ -141,11 +141,17 @@ package struct Message: Hashable, Sendable {
         return message.fits(record, delivering: record.amount, key: key) ? message : nil
     }
 
-    /// - Parameter delivered: what the payee of an exchange gets.
-    fileprivate func fits(_ record: Instruction, delivering delivered: UInt64?, key: AccountKey) -> Bool {
+    /// - Parameters:
+    ///   - delivered: what the payee of an exchange gets.
+    ///   - known: the tokens that were made of this message's accounts.
+    fileprivate func fits(
+        _ record: Instruction, delivering delivered: UInt64?, key: AccountKey, known: AccountTokens? = nil
+    ) -> Bool {
+        let payee = record.order?.payee ?? record.creditor
+        let isKnown = known == AccountTokens(of: record) && payee == record.creditor
         func fits(_ party: Party?, _ participant: ParticipantID, _ token: UInt64) -> Bool {
             party?.participant ?? participant == participant
-                && party?.account.map { key.token(of: $0, at: participant) } ?? token == token
+                && (isKnown || party?.account.map { key.token(of: $0, at: participant) } ?? token == token)
         }
         // The legs of an exchange have other fields in place of merchant and reference.
         guard id.transaction == record.id, id.names(record), amount == record.amount,
@@ -153,7 +159,7 @@ package struct Message: Hashable, Sendable {
             original?.transaction == record.refund?.original ?? record.notice?.about,
             destination?.amount == delivered.map({ "\($0)" }), bill.map(record.namesBill) ?? true,
             fits(debtor, record.id.debtor, record.debtorAccount),
-            fits(creditor, record.order?.payee ?? record.creditor, record.creditorAccount)
+            fits(creditor, payee, record.creditorAccount)
         else { return false }
         // The acquirer credits a merchant by its number. With an account too, it could credit one and tell the other.
         let paysMerchant = record.product == .payment && record.merchant != 0 || destination?.merchant != nil
@@ -175,18 +181,37 @@ package struct Message: Hashable, Sendable {
     }
 }
 
+/// The tokens of a record's accounts, and the participants for which they were made.
+struct AccountTokens: Equatable {
+    private let debtor, creditor: ParticipantID
+    private let debtorAccount, creditorAccount: UInt64
+
+    init(of record: Instruction) {
+        (debtor, debtorAccount) = (record.id.debtor, record.debtorAccount)
+        (creditor, creditorAccount) = (record.creditor, record.creditorAccount)
+    }
+}
+
 /// A message that is passed on by reference. A copy of the struct would retain twenty strings.
 package final class SharedMessage: Sendable {
     package let value: Message
 
-    package init(_ value: Message) { self.value = value }
+    /// They save the hashes of each check.
+    private let tokens: AccountTokens?
+
+    package convenience init(_ value: Message) { self.init(value, tokens: nil) }
+
+    init(_ value: Message, tokens: AccountTokens?) {
+        self.value = value
+        self.tokens = tokens
+    }
 
     /// As `Message.checked`.
     package func checked(against record: Instruction, key: AccountKey, providers: [ParticipantID]) -> SharedMessage? {
         guard record.sourceLegID(ifPaidBy: providers) == nil else {
             return value.checked(against: record, key: key, providers: providers).map(SharedMessage.init)
         }
-        return value.fits(record, delivering: record.order?.amount, key: key) ? self : nil
+        return value.fits(record, delivering: record.order?.amount, key: key, known: tokens) ? self : nil
     }
 }
 

@@ -12,27 +12,55 @@ package struct PaymentView: Sendable {
         case unknown
     }
 
+    /// What few views have. Each reference in a view is counted with each copy of it.
+    private struct Rare {
+        var id: PaymentID?
+        var declineReason: Reason?
+        var repairURL: String?
+        var acceptedRefunds: [PaymentView] = []
+        /// The original of a refund or a recall, if it is known. A struct can hold its own type only in an array.
+        var originals: [PaymentView] = []
+    }
+
+    private enum Box {
+        case empty
+        indirect case filled(Rare)
+    }
+
+    private var box = Box.empty
+    private var rare: Rare {
+        get { if case .filled(let rare) = box { rare } else { Rare() } }
+        set { box = .filled(newValue) }
+    }
+
     /// With the sender's reference, if the request or the message has it.
-    package let id: PaymentID
+    package var id: PaymentID { shared?.value.id ?? rare.id ?? PaymentID(record.id) }
     package private(set) var record: Instruction
     /// `nil` = unknown.
     package var decision: Decision?
     /// `nil` = the record has none, or it is missing.
     package var message: Message? { shared?.value }
-    private let shared: SharedMessage?
+    package let shared: SharedMessage?
     /// Whether the record names a message that the store does not have.
     package private(set) var isMessageMissing: Bool
     /// The authoriser's own reason for its decline.
-    package var declineReason: Reason?
+    package var declineReason: Reason? {
+        get { rare.declineReason }
+        set { rare.declineReason = newValue }
+    }
     /// Of a rejection: the repair address of the payer's bank, and until when the purchase can be resumed.
-    package var repairURL: String?
+    package var repairURL: String? {
+        get { rare.repairURL }
+        set { rare.repairURL = newValue }
+    }
     package var resumableUntil: WallTime?
     /// Only the creditor's events and look-ups have it, for a credit that names a bill.
     package var billMatch: BillMatch?
     /// The refunds of this payment. Only its look-up has them.
-    package var acceptedRefunds: [PaymentView] = []
-    /// The original of a refund or a recall, if it is known. A struct can hold its own type only in an array.
-    private var originals: [PaymentView] = []
+    package var acceptedRefunds: [PaymentView] {
+        get { rare.acceptedRefunds }
+        set { rare.acceptedRefunds = newValue }
+    }
     /// Whether this is a refusal, and its recipient has really sent the request that it names.
     private(set) var isVerifiedRefusal = false
 
@@ -44,7 +72,7 @@ package struct PaymentView: Sendable {
     }
 
     package init(_ record: Instruction, _ decision: Decision?, shared: SharedMessage?, id: PaymentID? = nil) {
-        self.id = shared?.value.id ?? id ?? PaymentID(record.id)
+        if shared == nil, let id { box = .filled(Rare(id: id)) }
         self.record = record
         self.decision = decision
         self.shared = shared
@@ -92,12 +120,12 @@ extension PaymentView {
         guard paid.id == record.refund?.original, paid.creditor == record.id.debtor, payment.status == .accepted,
             paid.kind != .refund, paid.currency == record.currency, paid.amount == record.refund?.originalAmount
         else { return }
-        originals = [payment]
+        rare.originals = [payment]
     }
 
     /// Marks a refund to this participant as unverified, unless it has its original. The ledger believes the sender.
     package mutating func markUnlessVerified(for participant: ParticipantID) {
-        if record.kind == .refund, record.creditor == participant, originals.isEmpty {
+        if record.kind == .refund, record.creditor == participant, rare.originals.isEmpty {
             record.isUnverifiedRefund = true
         }
     }
@@ -109,7 +137,7 @@ extension PaymentView {
         guard paid.id == record.notice?.recalled, paid.creditor == payee, payment.status == .accepted,
             paid.kind != .refund, paid.currency == record.currency, paid.amount >= record.amount
         else { return }
-        originals = [payment]
+        rare.originals = [payment]
     }
 
     /// Compares this refusal with the request that it names. Anybody can send one, and name any request.
@@ -121,7 +149,7 @@ extension PaymentView {
         isVerifiedRefusal = asked.subject.refusal == own.subject && asked.caseID == own.caseID && asked.code == own.code
     }
 
-    var verifiedOriginal: PaymentView? { originals.first }
+    var verifiedOriginal: PaymentView? { rare.originals.first }
 
     /// The id of the payment that a refund gives back.
     package var original: PaymentID? { message?.original ?? record.refund.map { PaymentID($0.original) } }
@@ -164,7 +192,7 @@ extension PaymentView {
     /// `nil` = the record moves no money between participants.
     package var reported: ReportedPayment? {
         ReportedPayment(
-            record, decision, reference: id.reference, details: details, original: originals.first?.reported)
+            record, decision, reference: id.reference, details: details, original: verifiedOriginal?.reported)
     }
 }
 

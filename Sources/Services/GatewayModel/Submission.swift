@@ -45,7 +45,7 @@ package struct Submission: Sendable {
             throw Problem(.invalid, record.productFieldError ?? "the fields of the payment contradict each other")
         }
         self.record = record
-        shared = SharedMessage(message)
+        shared = SharedMessage(message, tokens: AccountTokens(of: record))
         // A number is a counter that begins anew each day. Bills, resumptions and refunds have rules of their own.
         let isOrder = record.kind?.isPayment == true && message.original == nil
         if message.id.check != nil, isOrder, message.bill == nil, message.resumes == nil {

@@ -8,6 +8,9 @@ final class MessageDatabases {
         "PRAGMA journal_mode = WAL", "PRAGMA synchronous = FULL", "PRAGMA journal_size_limit = 16777216",
     ]
 
+    /// The names of bindings are hashes. With a longer log, a checkpoint copies a page once for many changes.
+    private static let hashedSettings = ["PRAGMA cache_size = -16384", "PRAGMA wal_autocheckpoint = 4000"]
+
     private let location: String
     private let isServer: Bool
     private var tables: [BusinessDay: any MessageTable] = [:]
@@ -27,7 +30,9 @@ final class MessageDatabases {
             sharedDatabase = nil
             let tables = Binding.tables + StoredAgreement.tables
             let database: any Database =
-                try isServer ? connect(making: tables) : SQLite(path: path(of: .none), setUp: Self.settings + tables)
+                try isServer
+                ? connect(making: tables)
+                : SQLite(path: path(of: .none), setUp: Self.settings + Self.hashedSettings + tables)
             sharedDatabase = database
             return database
         }

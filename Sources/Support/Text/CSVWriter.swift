@@ -13,7 +13,10 @@ package struct CSVWriter: Sendable {
         bytes.reserveCapacity(512)
         for (index, field) in fields.enumerated() {
             if index > 0 { bytes.append(UInt8(ascii: ",")) }
-            if !field.isEmpty { append(field: Self.isFormula(field.utf8) ? "'" + field : field) }
+            var field = field
+            if field.isEmpty { continue }
+            if field.withUTF8({ Self.isFormula($0) }) { field = "'" + field }
+            field.withUTF8 { append(text: $0) }
         }
         bytes.append(UInt8(ascii: "\n"))
     }
@@ -25,8 +28,7 @@ package struct CSVWriter: Sendable {
         }
     }
 
-    private mutating func append(field: String) {
-        let text = field.utf8
+    private mutating func append(text: UnsafeBufferPointer<UInt8>) {
         let quote = UInt8(ascii: "\"")
         let space = UInt8(ascii: " ")
         // Readers take spaces off the ends, and `#` may begin a comment.
@@ -45,7 +47,7 @@ package struct CSVWriter: Sendable {
     /// take one away. A negative number is no formula.
     static func isFormula(_ field: some Collection<UInt8>) -> Bool {
         let text = field.drop { $0 == UInt8(ascii: "'") || $0 == UInt8(ascii: " ") }
-        guard let first = text.first, "=+-@\t\r".utf8.contains(first) else { return false }
+        guard let first = text.first, first <= UInt8(ascii: "@"), "=+-@\t\r".utf8.contains(first) else { return false }
         guard first == UInt8(ascii: "-"), text.count > 1 else { return true }
         return !text.dropFirst().allSatisfy("0123456789.".utf8.contains)
             && !(text.allSatisfy("0123456789.e+-".utf8.contains)

@@ -1,5 +1,5 @@
 /// UTF-8 that is put together from many short pieces. An array would check its owners for each of them.
-package struct TextBuffer: ~Copyable {
+@usableFromInline package struct TextBuffer: ~Copyable {
     @usableFromInline var start: UnsafeMutablePointer<UInt8>
     @usableFromInline var capacity: Int
     @usableFromInline var count = 0
@@ -50,7 +50,7 @@ package struct TextBuffer: ~Copyable {
     }
 
     /// - Parameter width: with leading zeros up to so many digits.
-    package mutating func put(number: UInt64, width: Int = 1) {
+    @inlinable package mutating func put(number: UInt64, width: Int = 1) {
         let length = number.length(radix: 10, atLeast: width)
         if count + length > capacity { grow(by: length) }
         number.writeDigits(radix: 10, to: UnsafeMutableBufferPointer(start: start + count, count: length))

@@ -195,7 +195,7 @@ final class Authorisations: GatewayPart {
                 results[position] = .success(
                     decision?.status == .idConflict
                         ? try await lookups.payment(request.id, seenBy: [authoriser], with: [client])
-                        : PaymentView(record, decision, message: request.message, id: request.id))
+                        : PaymentView(record, decision, shared: request.shared, id: request.id))
             } catch {
                 results[position] = .failure(Problem(error))
             }

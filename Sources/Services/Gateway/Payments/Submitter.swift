@@ -117,7 +117,7 @@ final class Submitter: GatewayPart {
         if first.areComplete { return results }
         let earlier = await first.doubtful.values.concurrentResults(startingBefore: .now + client.timeout) {
             let line = try await self.earlierTry(of: $0, with: client)
-            return PaymentView(line.payment, line.decision, message: $0.message)
+            return PaymentView(line.payment, line.decision, shared: $0.shared)
         }
         results.place(earlier.map { $0.mapError(Problem.init) }, at: first.doubtful.positions)
         await awaitAuthorisers(of: &results, with: client, until: end)
