@@ -14,6 +14,7 @@ A question is JSON, so that a fixture can record it:
 import csv
 import io
 import json
+import re
 from xml.etree import ElementTree
 
 from comparison import differences
@@ -66,6 +67,9 @@ def ask(program, question):
         method = question.get("method", "GET")
         code, text = program.request(question["caller"], method, question["path"], question.get("body"))
         assert code == 200, f"{title(question)} got {code}: {text}"
+    if question.get("command", [])[:2] == ["oversight", "sql"] and question.get("format") == "csv":
+        # A breaking change of the changelog: a field that a spreadsheet would compute gets an apostrophe.
+        text = re.sub(r"""(?m)((?:^|,)"?)'(?=[' ]*[-=+@])""", r"\1", text)
     parse = PARSERS[question.get("format", "json")]
     output = (
         {name: parse((DATA / name).read_text()) for name in question["files"]} if "files" in question else parse(text)

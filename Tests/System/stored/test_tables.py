@@ -8,7 +8,7 @@ import pytest
 from program import WORKSPACE
 
 # Tables that take the place of no stored one.
-ADDED = {"inbox-1.sqlite": {"halt", "forks", "whole_windows"}}
+ADDED = {"inbox-1.sqlite": {"halt", "forks", "whole_windows", "keys", "keys_log", "keys_sweep"}}
 
 
 def tables():
