@@ -6,6 +6,9 @@ import SuanpanClearingModel
 struct Transfer: Sendable {
     var target: ReplicaID
     var deadline: MonotonicTime
+    /// The target's delay at the start. The deadline is later by so much of it as the link still has: after a pause of
+    /// the machine, a round trip seems to take as long as that pause.
+    var delay: MonotonicTime.Span
     /// From this time on, the target needs only the committed entries; `nil` = it needs the whole log.
     var hurriesAt: MonotonicTime?
     var hasSentTimeoutNow = false
@@ -37,10 +40,10 @@ extension RaftReplica {
         // has not ended, or a stall that is over, must not count here.
         let sync = min(pace(of: target).longestSync, Limits.longestExpectedSync)
         let usual = self.now + Limits.leadershipTransferTimeout
-        let deadline = usual + delay(of: target) + sync * 2
+        let deadline = usual + sync * 2
         transfer = Transfer(
             target: target, deadline: isUrgent ? deadline + Limits.leadershipTransferTimeout : deadline,
-            hurriesAt: isUrgent ? usual : nil)
+            delay: delay(of: target), hurriesAt: isUrgent ? usual : nil)
         continueTransfer(&effects)
         finish(&effects)
         return .started(target)
@@ -66,7 +69,8 @@ extension RaftReplica {
 
     mutating func tickTransfer(_ effects: inout [RaftEffect]) {
         guard let running = transfer else { return }
-        if now < running.deadline, follower(running.target).map({ isResponsive(followers[$0]) }) == true {
+        let deadline = running.deadline + min(running.delay, delay(of: running.target))
+        if now < deadline, follower(running.target).map({ isResponsive(followers[$0]) }) == true {
             return continueTransfer(&effects)
         }
         RareEvent.transferFailed.happened()

@@ -46,3 +46,11 @@ extension Links {
         }
     }
 }
+
+extension Peer {
+    /// A new connection has no measured lag yet, but its handshake shows a very slow link.
+    var lagAtMost: MonotonicTime.Span {
+        let usual = min(delay, LinkQuality.longestUsual)
+        return max(quality.lag.atMost, MonotonicTime.Span(nanoseconds: delay.nanoseconds - usual.nanoseconds))
+    }
+}

@@ -73,7 +73,7 @@ extension Placement {
         // The waits for one disk vary twofold, and a shard must not leave it again at once.
         handicaps[.slow] = hasSlowLinks || replicas.persists.syncTime(now: now) * 2 >= Limits.slowSync
         handicaps[.lacksRuns] = group.clearing?.lacksRuns ?? false
-        let pace = mayCampaign ? quorumTime(group, members) { $0.quality.lag.atMost + $0.syncTime } : nil
+        let pace = mayCampaign ? quorumTime(group, members) { $0.lagAtMost + $0.syncTime } : nil
         // With a slow quorum, the election after a transfer would stop the shard for seconds.
         let hasSlowQuorum = (pace ?? .zero) * 2 >= Limits.slowSync
         if !handicaps.faults.isEmpty || !hasLeader || hasSlowQuorum { group.probationEndsAt = now + Limits.probation }
