@@ -121,6 +121,18 @@ struct RaftPaceTests {
         #expect(slow.group.propose(1, "x") != .transferring)
     }
 
+    @Test("a transfer that begins after a pause of the machine ends when the round trip is short again")
+    func transferAfterAPause() {
+        let slow = SlowGroup(RaftOperationTests.busy())
+        slow.group.act(replica(2)) { raft, _, _ in raft.hasStalledDisk = true }
+        slow.group.act(replica(1)) { raft, _, _ in
+            raft.paces = [PeerPace(node: NodeID(2), roundTrip: .seconds(3_600))]
+        }
+        #expect(slow.group.transfer(1, to: 2) == .started(replica(2)))
+        slow.run(.seconds(1))
+        #expect(slow.group.leader == replica(1) && slow.group.propose(1, "x") != .transferring)
+    }
+
     @Test("a replica with a slow disk campaigns, if it has the newest log")
     func newestLogIsSlow() {
         let slow = SlowGroup(RaftOperationTests.busy())
