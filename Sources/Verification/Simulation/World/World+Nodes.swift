@@ -253,7 +253,7 @@ extension World {
                 checker.reportedDamage(machine.node, fields)
             }
             // Damage begins to matter when it is found, which may be long after it was done.
-            if event.kind == .damagedRecords, isHealing { service.disturb(at: now) }
+            if event.kind == .damagedRecords || event.kind == .runDamaged, isHealing { service.disturb(at: now) }
             if event.kind == .replicaBarred { machine.isBarred = true }
             if event.kind == .snapshotBegins, let shard = event.shard { maySnapshotLoseItsSender(shard) }
         }
