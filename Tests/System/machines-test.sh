@@ -212,10 +212,10 @@ test_production() {
     quietly deploy -e suanpan_package=suanpan.deb -e suanpan_duckdb=duckdb
     expect "changed by a second run" '' "$(changed_machines)"
     before=$(property 3 gateway MainPID)$(property 4 gateway MainPID)
-    sed -i '/^store:/s|$|?sslrootcert=/no/such.pem|' "$home/.suanpan/gateway.yaml"
+    sed -i '/^store:/s|1/postgres|&?sslrootcert=/no/such.pem|' "$home/.suanpan/gateway.yaml"
     refused "choose another 'sslmode'" deploy
     expect "the gateways' processes" "$before" "$(property 3 gateway MainPID)$(property 4 gateway MainPID)"
-    sed -i '/^store:/s|?.*||' "$home/.suanpan/gateway.yaml"
+    sed -i 's|?sslrootcert=/no/such.pem||' "$home/.suanpan/gateway.yaml"
 
     quietly operator 'suanpan cluster generate monitoring
         cp ansible/prometheus-services.json monitoring'
