@@ -46,7 +46,7 @@ struct LedgerViolationTests {
         let ordinal = Ordinal(state.loadUnaligned(fromByteOffset: 48, as: UInt64.self))
         return EntrySequence(
             ledgerTime: WallTime(state.loadUnaligned(fromByteOffset: 40, as: UInt64.self)),
-            nextOrdinal: ordinal + ordinalError, windows: .first)
+            nextOrdinal: ordinal + ordinalError, windows: .first, version: .second)
     }
 
     @Test("an entry that does not continue the log")
