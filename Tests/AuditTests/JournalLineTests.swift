@@ -39,6 +39,14 @@ struct JournalLineTests {
         #expect(try accepted(old, new) == nil)
     }
 
+    /// A wrong path may lead to gigabytes without a line break, so the first long line ends the reading.
+    @Test func aLongLineIsRefusedOnce() {
+        let long = String(repeating: "x", count: 3 << 20)
+        let report = AuditedCluster(seed: 1, rounds: 1).audit(notifications: [long, "no journal line"])
+        #expect(report.unchecked.count == 1, "\(report.unchecked)")
+        #expect(report.unchecked.first?.hasSuffix("line 1: over 1 MiB, too long for a journal line") == true)
+    }
+
     @Test func anotherOutcomeIsNoAcceptance() throws {
         #expect(try accepted("accepted", "insufficientFunds") == [])
     }

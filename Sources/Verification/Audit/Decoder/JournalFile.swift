@@ -78,13 +78,11 @@ final class JournalFile {
                 }
             }
             guard offset == start else { continue }
-            offset += bytes.count
-            if offset < size {
-                findings.unchecked("\(path), line \(number + 1): too long for a journal line")
-            } else {
-                // The journal's writer was killed or is still writing.
-                findings.note("\(path): the last line is incomplete and was ignored")
+            guard offset + bytes.count == size else {
+                return findings.unchecked("\(path), line \(number + 1): over 1 MiB, too long for a journal line")
             }
+            // The journal's writer was killed or is still writing.
+            return findings.note("\(path): the last line is incomplete and was ignored")
         }
     }
 
