@@ -26,11 +26,13 @@ final class StandInCluster: Sendable {
     /// - Parameter script: what every child does. The third argument of a node is its file.
     func run(
         _ script: String = "exec sleep 60", banksAuthorise: Bool = false, cpus: Double? = nil,
+        yieldsToLoad: Bool = false,
         _ body: @escaping @Sendable (SupervisorClient) async throws -> Void
     ) async throws {
         let text = "#!/bin/sh\necho null\n\(script)\n"
         var program = Supervisor.Program(path: temporary.program("child.sh", text))
         program.stopTimeout = .seconds(2)
+        program.yieldsToLoad = yieldsToLoad
         let new = workspace.hasCluster ? nil : try Self.new(banksAuthorise: banksAuthorise)
         try await Supervisor.run(workspace, creating: new, cpus: cpus, program: program) { supervisor in
             try await supervisor.startAll()

@@ -32,6 +32,21 @@ import Testing
         }
     }
 
+    @Test func aNodeBesideALoadYieldsAlsoAfterItsRestart() async throws {
+        try await cluster.run(yieldsToLoad: true) { supervisor in
+            _ = try await supervisor.inject(.powerOff(two))
+            try await supervisor.heal()
+            for node: UInt32 in 1...3 {
+                let pid = try #require(try cluster.process(node)).pid
+                let yields = try await waitUntil(for: .seconds(60)) {
+                    getpriority(Int32(PRIO_PROCESS.rawValue), id_t(pid)) > 0
+                        && FileStore.read("/proc/\(pid)/autogroup")?.contains("nice 0") != true
+                }
+                #expect(yields, "node \(node)")
+            }
+        }
+    }
+
     @Test func whatLostItsPowerStartsAnew() async throws {
         try await cluster.run { supervisor in
             let before = try #require(try cluster.process(2)).pid

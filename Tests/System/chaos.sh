@@ -42,4 +42,8 @@ for name; do
     fi
 done
 
-[ ${#failed[@]} -eq 0 ] || { echo "chaos: not valid: ${failed[*]}. See $runs" >&2; exit 1; }
+[ ${#failed[@]} -gt 0 ] || exit 0
+# The reasons stand at the end, because a CI system may keep only the last lines.
+for name in "${failed[@]}"; do grep -hs 'message=' "$runs/$name"{,-2,-3}.xml >&2 || true; done
+echo "chaos: not valid: ${failed[*]}. See $runs" >&2
+exit 1

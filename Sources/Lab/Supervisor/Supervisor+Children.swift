@@ -93,7 +93,9 @@ extension Supervisor {
     private func begin(_ status: ChildStatus) throws {
         now.children = now.children.filter { $0.name != status.name } + [status]
         unreaped.insert(status.pid)
-        if let node = status.node { try cpuLimits?.add(status.pid, as: node) }
+        guard let node = status.node else { return }
+        try cpuLimits?.add(status.pid, as: node)
+        if program.yieldsToLoad { Task { await CPUPriority.lower(status.pid) } }
     }
 
     private func note(_ report: ChildReport?, of child: Child) { update(child.name) { $0.report = report } }

@@ -54,6 +54,8 @@ package actor Supervisor {
         /// Whether each child gets a session of its own, or only a process group. Linux may divide the CPU by sessions.
         /// On a busy machine, the children of many clusters would then starve the one session that has started them.
         package var hasOwnSession = true
+        /// Whether the nodes yield the cores to a load generator on this machine. See `CPUPriority`.
+        package var yieldsToLoad: Bool = false
 
         package init(path: String) { self.path = path }
 

@@ -46,7 +46,7 @@ struct DemoCommand: AsyncParsableCommand {
             let display = DemoDisplay(title: "Suanpan demo: 3 nodes, the banks and the load share \(Host.cores)")
             defer { display.close() }
             display.begin(.cluster, "starting three nodes in three cities")
-            let testbed = try await Testbed.start(for: plan.midnight, in: Workspace(path: dir))
+            let testbed = try await Testbed.start(for: plan.midnight, in: Workspace(path: dir), yieldsToLoad: true)
             let demo = Demo(testbed: testbed, display: display)
             do {
                 try await cancelWhenGracefulShutdown { try await show(demo, plan) }

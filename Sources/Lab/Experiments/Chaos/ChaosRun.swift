@@ -130,7 +130,9 @@ package struct ChaosRun: Sendable {
         let testbed =
             scenario.cluster == nil
             ? try await Testbed.attach(to: existing) { log("    \($0)") }
-            : try await Testbed.start(for: scenario, in: own, gateways: program.isEmpty ? 0 : 1) { log("    \($0)") }
+            : try await Testbed.start(for: scenario, in: own, gateways: program.isEmpty ? 0 : 1, yieldsToLoad: true) {
+                log("    \($0)")
+            }
         var experiment = Experiment(scenario, on: testbed)
         experiment.journal = journal
         if !program.isEmpty {

@@ -45,9 +45,10 @@ package struct Testbed: Sendable {
     /// - Parameters:
     ///   - cpus: how many CPUs each node may use; `nil` = as the scenario says.
     ///   - program: another version of this program, which the processes run.
+    ///   - yieldsToLoad: whether the nodes run at a lower priority than the load generator.
     package static func start(
         for scenario: Scenario, in workspace: Workspace, cpus: Double? = nil, gateways: Int = 0,
-        allowFaults: Bool = false, program: String? = nil, log: @escaping Log = { _ in }
+        allowFaults: Bool = false, program: String? = nil, yieldsToLoad: Bool = false, log: @escaping Log = { _ in }
     ) async throws -> Testbed {
         Terminal.workspace = workspace.explicitPath
         try await removeEarlier(in: workspace)
@@ -75,7 +76,8 @@ package struct Testbed: Sendable {
         let (clients, sink) = AsyncStream.makeStream(of: SupervisorClient.self)
         let owner = Task { [new] in
             defer { sink.finish() }
-            let children = program.map { Supervisor.Program(path: $0) } ?? .own
+            var children = program.map { Supervisor.Program(path: $0) } ?? .own
+            children.yieldsToLoad = yieldsToLoad
             try await Supervisor.run(workspace, creating: new, cpus: cpus, program: children, progress: log) { client in
                 // The files of an earlier testbed outlast 'cluster purge', and would be judged against this cluster.
                 if FileStore.exists(mark(workspace)) { removeRunFiles(in: workspace) }
