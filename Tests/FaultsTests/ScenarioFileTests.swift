@@ -30,6 +30,14 @@ struct ScenarioFileTests {
         #expect(error.remedy.contains(remedy), "\(error)")
     }
 
+    @Test func ofThousandsOfFaultsTheFirstContradictionIsNamed() throws {
+        let faults = (0..<3_000).map { "  - {at: \(9_005 - 3 * $0)s, kill: city:Beijing, for: 1s}\n" }.joined()
+        #expect(try read(Self.head + "faults:\n" + faults).steps.count == 3_000)
+        // The later entry of the file is earlier in time.
+        let more = "  - {at: 9004s, pause: ▸1, for: 2s}\n  - {at: 8s, pause: 2, for: 1s}\n"
+        try check(Self.head + "faults:\n" + faults + more, "fault 3001 begins while fault 1 still", "other nodes")
+    }
+
     @Test(arguments: [
         "true", "~", "kill -STOP $PIDS # now", #"echo "a: b", '{c}' [d] \ ${e} 算盘"#, "one\n\ttwo \n\n", " - a", "*",
     ])

@@ -192,14 +192,7 @@ extension Scenario {
     /// When each step begins and ends, by its number, if all nodes catch up at once.
     var plan: [Int: ClosedRange<Double>] {
         var plan: [Int: ClosedRange<Double>] = [:]
-        for step in steps {
-            let begin =
-                switch step.begins {
-                case .at(let seconds): seconds
-                case .after(let earlier): (plan[earlier]?.upperBound ?? load.steady) + step.wait
-                }
-            plan[step.number] = begin...(begin + step.seconds)
-        }
+        for step in steps { plan[step.number] = step.span(in: plan, steady: load.steady) }
         return plan
     }
 
@@ -225,6 +218,18 @@ extension Scenario {
 
     /// When the last fault ends, if all nodes catch up at once. The load must run longer than this.
     package var plannedEnd: Double { plan.values.map(\.upperBound).max() ?? load.steady }
+}
+
+extension Scenario.Step {
+    /// When the step is planned to begin and to end, given the same for the earlier steps.
+    func span(in plan: [Int: ClosedRange<Double>], steady: Double) -> ClosedRange<Double> {
+        let begin: Double =
+            switch begins {
+            case .at(let seconds): seconds
+            case .after(let earlier): (plan[earlier]?.upperBound ?? steady) + wait
+            }
+        return begin...(begin + seconds)
+    }
 }
 
 extension Scenario.Cluster {

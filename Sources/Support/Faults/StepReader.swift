@@ -10,20 +10,30 @@ struct StepReader {
 
     /// The scenario with the steps that have been read so far.
     private var scenario: Scenario
+    private var nodeChanges: NodeChanges
+    /// The same steps by their numbers, and where the file has each fault.
+    private var numbered: [Int: (step: Scenario.Step, value: YAMLValue)] = [:]
 
     /// For each entry of the file read so far, the number of its last step. A repeated entry makes several steps.
     private var lastNumbers: [Int] = []
     private var steps: [Scenario.Step] { scenario.steps }
     private var faults: FaultFormat {
-        FaultFormat(cluster: scenario.cluster, rate: Int(scenario.load.rate?.highest ?? 0), added: scenario.addedCities)
+        FaultFormat(
+            cluster: scenario.cluster, rate: Int(scenario.load.rate?.highest ?? 0),
+            added: nodeChanges.layout.addedCities)
     }
 
     static func read(_ value: YAMLValue, of scenario: Scenario) throws(ConfigurationError) -> [Scenario.Step] {
-        var reader = StepReader(scenario: scenario)
+        var reader = StepReader(scenario: scenario, nodeChanges: NodeChanges(of: scenario))
         for item in try value.list("'faults'") {
             let number = (reader.lastNumbers.last ?? 0) + 1
             if (try? item.text("a step")) != leftOut { try reader.addSteps(from: number, item) }
             reader.lastNumbers.append(max(number, reader.steps.last?.number ?? 0))
+        }
+        if let (earlier, later) = reader.scenario.firstContradiction, let value = reader.numbered[later]?.value {
+            throw value.error(
+                "fault \(later) begins while fault \(earlier) still affects the same target",
+                "let one begin after the other has ended, or choose other nodes")
         }
         return reader.finished
     }
@@ -92,17 +102,14 @@ struct StepReader {
         }
     }
 
-    /// Adds a step, unless it contradicts the earlier steps.
+    /// Adds a step, unless it cannot follow the earlier steps.
     private mutating func add(_ step: Scenario.Step, _ value: YAMLValue) throws(ConfigurationError) {
         if step.fault == .day, steps.contains(where: { $0.fault == .day }) {
             throw value.error("the day changes twice", "leave one out: an operator can open only the next day")
         }
-        for other in steps where step.contradicts(other, in: scenario) {
-            throw value.error(
-                "fault \(step.number) begins while fault \(other.number) still affects the same target",
-                "let one begin after the other has ended, or choose other nodes")
-        }
-        if let (problem, remedy) = scenario.obstacle(to: step) { throw value.error(problem, remedy) }
+        if let (problem, remedy) = nodeChanges.obstacle(to: step) { throw value.error(problem, remedy) }
+        nodeChanges.append(step)
+        numbered[step.number] = (step, value)
         scenario.steps.append(step)
     }
 
@@ -123,8 +130,8 @@ struct StepReader {
             throw block.whole.error("fault \(number) needs one beginning", "write either 'at: 5s' or 'after: 1'")
         }
         let awaited = try after.number("after", in: 1...9_999)
-        guard let earlier = steps.first(where: { $0.number == lastNumbers.dropFirst(awaited - 1).first }) else {
-            let entries = zip(1..., lastNumbers).filter { steps.map(\.number).contains($0.1) }
+        guard let earlier = lastNumbers.dropFirst(awaited - 1).first.flatMap({ numbered[$0]?.step }) else {
+            let entries = zip(1..., lastNumbers).filter { numbered[$0.1] != nil }
             let known = entries.map { "\($0.0)" }.joined(separator: ", ")
             throw after.error(
                 "fault \(number) waits for fault \(awaited), which is not listed before it",
