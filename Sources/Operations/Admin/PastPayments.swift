@@ -3,20 +3,25 @@ import SuanpanClearingModel
 import SuanpanClient
 import SuanpanClientCore
 import SuanpanCommandSupport
+import SuanpanWire
 import SuanpanWorkspace
 
 extension SuanpanClient {
+    /// A search ends when so few records are left, because to read them costs about as much as one more step.
+    private static let searchResolution: UInt64 = 16_384
+
     /// Replays the notifications of shards, from the oldest payment that they keep to where their logs end now. That
     /// takes seconds for millions of payments, so look up a single one with `payment`.
     ///
     /// - Parameters:
     ///   - participant: whose payments to receive; `none` = all that the certificate may see.
+    ///   - window: most payments of earlier windows are left out.
     ///   - isComplete: whether nothing more is wanted; `nil` = everything is wanted.
     /// - Returns: `isExpired` says that payments may be missing, because the cluster no longer keeps their day. Later
     ///   payments follow from `cursor` on.
     /// - Throws: `Failure` if a shard has no leader, or `CancellationError`.
     package func pastPayments<Collected>(
-        of participant: ParticipantID, _ filter: FeedFilter, from shards: [ShardID],
+        of participant: ParticipantID, _ filter: FeedFilter, from shards: [ShardID], since window: WindowID? = nil,
         into start: Collected, until isComplete: ((Collected) -> Bool)? = nil,
         _ collect: (inout Collected, [PaymentNotification]) -> Void
     ) async throws -> (collected: Collected, isExpired: Bool, cursor: FeedCursor) {
@@ -35,6 +40,7 @@ extension SuanpanClient {
             }
             return shards.allSatisfy { ends[$0] != nil }
         }
+        if let window { cursor = try await search(window, from: cursor, to: ends, in: shards) }
         var grace: ContinuousClock.Instant?
         try await read(events(of: participant, filter: filter, from: cursor), from: shards) { batch in
             guard let batch else {
@@ -55,6 +61,37 @@ extension SuanpanClient {
             return isComplete(collected) || grace.map { $0 < .now } == true
         }
         return (collected, isExpired, cursor)
+    }
+
+    /// Returns a cursor shortly before the payments of a window. It is a binary search of all shards at once: in a log,
+    /// the windows of accepted payments never decrease.
+    private func search(
+        _ window: WindowID, from start: FeedCursor, to ends: [ShardID: Ordinal], in shards: [ShardID]
+    ) async throws -> FeedCursor {
+        var low: FeedCursor = start
+        var high: [ShardID: Ordinal] = ends
+        while true {
+            var open: [ShardID] = shards.filter { high[$0]!.rawValue > low[$0].rawValue + Self.searchResolution }
+            if open.isEmpty { return low }
+            var middle: FeedCursor = start
+            for shard in shards { middle[shard] = Subscribe.now }
+            for shard in open { middle[shard] = Ordinal((low[shard].rawValue + high[shard]!.rawValue) / 2) }
+            try await read(events(filter: .debits, from: middle), from: open) { batch in
+                guard let batch, open.contains(batch.shard) else { return false }
+                let shard: ShardID = batch.shard
+                let first: PaymentNotification? = batch.events.first {
+                    $0.decision.outcome == .accepted && $0.payment.kind?.isPayment == true
+                }
+                guard first != nil || batch.cursor[shard] >= high[shard]! else { return false }
+                if let first, first.decision.window < window {
+                    low[shard] = middle[shard]
+                } else {
+                    high[shard] = middle[shard]
+                }
+                open.removeAll { $0 == shard }
+                return open.isEmpty
+            }
+        }
     }
 
     /// Passes each batch to `isDone`, and `nil` every three seconds, until it returns `true`.
