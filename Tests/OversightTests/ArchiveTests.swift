@@ -4,6 +4,7 @@ import SuanpanClearingModel
 import SuanpanClientCore
 import SuanpanCommandSupport
 import SuanpanOversight
+import SuanpanTestKit
 import SuanpanToolTestKit
 import SuanpanWire
 import Testing
@@ -14,6 +15,19 @@ struct ArchiveTests {
 
     static func id(_ sequence: UInt64, debtor: UInt32 = 17) -> TransactionID {
         TransactionID(debtor: ParticipantID(debtor), instructing: ParticipantID(debtor), day: day, sequence: sequence)
+    }
+
+    @Test(arguments: [("1.5.6", true), ("2.0.1", false), ("10.0.0", false)])
+    func anErrorNamesAProgramThatIsTooOld(version: String, isTooOld: Bool) async throws {
+        let folder = TemporaryDirectory()
+        let script = "#!/bin/sh\n[ $1 = -version ] && echo 'v\(version) (Name)' && exit\nexit 1\n"
+        try script.write(toFile: "\(folder.path)/text", atomically: false, encoding: .utf8)
+        // A child of another test may inherit an open descriptor of a file that this process writes, and make it busy.
+        let arguments = ["-m", "755", "\(folder.path)/text", "\(folder.path)/duckdb"]
+        try Process.run(URL(filePath: "/usr/bin/install"), arguments: arguments).waitUntilExit()
+        defer { withExtendedLifetime(folder) {} }
+        let error = await #expect(throws: Failure.self) { try await DuckDB(searchPath: folder.path).run("SELECT 1") }
+        #expect(error?.message.contains("is v\(version), and Suanpan needs version 2") == isTooOld)
     }
 
     static func payment(_ sequence: UInt64, amount: UInt64 = 5_200) -> Instruction {

@@ -53,6 +53,10 @@
         - holds: "{{ suanpan_package is undefined or checksums | length > 0 }}"
           otherwise: suanpan_package is not a package of Suanpan.
         - holds: >-
+            {{ suanpan_duckdb is undefined
+               or lookup('pipe', 'head -c 2 ' ~ suanpan_duckdb | realpath | quote ~ ' | tr -cd "#!"') != '#!' }}
+          otherwise: suanpan_duckdb is a script, like pip's wrapper. Give the program, such as duckdb_cli/duckdb.
+        - holds: >-
             {{ groups.gateways | default([]) | length < 2
                or 'store' in lookup('file', suanpan_workspace ~ '/gateway.yaml') | from_yaml }}
           otherwise: Several gateways must share their messages. Set 'store' in the workspace's gateway.yaml.

@@ -48,7 +48,8 @@ struct SQLCommand: AsyncParsableCommand {
         var none = sigset_t()
         pthread_sigmask(SIG_SETMASK, &none, nil)
         setenv("DUCKDB_AGENT_MODE", "0", 1)
-        let arguments = [archive.duckDB.path, "-init", "/proc/self/fd/\(fileno(script))"] + format
+        // The program from pip is a wrapper, whose child does not inherit the descriptor.
+        let arguments = [archive.duckDB.path, "-init", "/proc/\(getpid())/fd/\(fileno(script))"] + format
         execv(archive.duckDB.path, arguments.map { strdup($0) } + [nil])
         throw Failure.file(path: archive.duckDB.path, action: "run", code: errno)
     }

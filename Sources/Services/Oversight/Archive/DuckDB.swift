@@ -17,6 +17,9 @@ package struct DuckDB: Sendable {
     private var workingDirectory: FilePath?
     /// The user's own settings must not change what a program reads.
     static let plain = ["-no-init", "-batch", "-bail"]
+    private static let leastVersion: Int = 2
+    private static let remedy: String =
+        "run scripts/build/duckdb.sh in the source tree, or pip install 'duckdb-cli>=\(leastVersion)'"
 
     /// Looks on the PATH, and then for `duckdb/duckdb` in the `.build` folder that has this executable.
     package init(searchPath: String? = ProcessInfo.processInfo.environment["PATH"]) throws {
@@ -27,8 +30,7 @@ package struct DuckDB: Sendable {
             folders.append(own[..<build.upperBound] + "duckdb")
         }
         guard let found = folders.map({ "\($0)/duckdb" }).first(where: Self.isProgram) else {
-            throw Failure.configuration(
-                "no 'duckdb' on the PATH: run scripts/build/duckdb.sh in the source tree, or 'pip install duckdb-cli'")
+            throw Failure.configuration("no 'duckdb' on the PATH: \(Self.remedy)")
         }
         path = FilePath(FileManager.default.currentDirectoryPath).pushing(FilePath(found)).string
     }
@@ -73,6 +75,17 @@ package struct DuckDB: Sendable {
         try Task.checkCancellation()
         guard !result.terminationStatus.isSuccess || !isSent else { return }
         let message = result.standardError.split(separator: "\n").joined(separator: "\n")
-        throw Failure.duckDB(message.isEmpty ? "\(path) has ended: \(result.terminationStatus)" : message)
+        let reason: String = message.isEmpty ? "\(path) has ended: \(result.terminationStatus)" : message
+        throw await Failure.duckDB(reason + versionAdvice())
+    }
+
+    /// A further line for an error; empty unless the program is too old. Older versions can run some queries.
+    private func versionAdvice() async -> String {
+        let result = try? await Subprocess.run(
+            .path(FilePath(path)), arguments: ["-version"], output: .string(limit: 999))
+        guard let version = (result?.standardOutput as String?)?.prefixMatch(of: /v([0-9]+)[0-9.]*/),
+            Int(version.1) ?? .max < Self.leastVersion
+        else { return "" }
+        return "\n\(path) is \(version.0), and Suanpan needs version \(Self.leastVersion) or newer: \(Self.remedy)"
     }
 }
