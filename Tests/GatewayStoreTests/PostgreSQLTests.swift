@@ -80,6 +80,22 @@ struct PostgreSQLTests {
         #expect(try await place.open().get([row(2).key, row(3).key]) == [row(2).bytes, row(3).bytes])
     }
 
+    @Test func aUserWhoCannotWriteIsNotReady() async throws {
+        let place = try await Place(.postgres)
+        try MessageStore.connect(to: place.location)
+        try await place.open().put([row(1)])
+        try await place.psql(
+            """
+            CREATE ROLE \(place.name) LOGIN;
+            GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA public TO \(place.name);
+            REVOKE INSERT ON bindings FROM \(place.name)
+            """, at: place.location)
+        let url = place.location + "&user=\(place.name)"
+        let error = #expect(throws: StoreError.self) { try MessageStore.connect(to: url) }
+        #expect(error?.description.contains("lacks INSERT on bindings") == true)
+        await #expect(throws: StoreError.self) { try await MessageStore(location: url).check() }
+    }
+
     /// Only the sessions that are open become read-only, so a new connection stands for the new primary.
     @Test func aServerThatHasBecomeReadOnlyIsLeftAndNotBelieved() async throws {
         let place = try await Place(.postgres)

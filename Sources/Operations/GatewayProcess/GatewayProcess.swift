@@ -73,7 +73,7 @@ package struct GatewayProcess: Sendable {
     /// Connects to the store that a gateway would use, and says so.
     package static func checkStore(_ given: String?, of workspace: Workspace) throws -> String {
         guard let url = try given ?? workspace.gatewayFile().store else { return "the store is SQLite" }
-        do { _ = try PostgreSQL(url: url, setUp: []) } catch { throw Failure.configuration("\(error)") }
+        do { try MessageStore.connect(to: url) } catch { throw Failure.configuration("\(error)") }
         return "PostgreSQL accepts the gateway"
     }
 

@@ -2,6 +2,16 @@ import Foundation
 import SuanpanClearingModel
 import SuanpanSQL
 
+extension MessageStore {
+    /// Connects to a PostgreSQL server, and throws unless a gateway could pay with it.
+    @discardableResult
+    package static func connect(to url: String, setUp: [String] = []) throws -> PostgreSQL {
+        let server: PostgreSQL = try PostgreSQL(url: url, setUp: setUp)
+        try server.requireRights(on: ["messages", "bindings", "agreements"])
+        return server
+    }
+}
+
 /// One thread's connections to the messages: to a SQLite file for each business day, or to one PostgreSQL server.
 final class MessageDatabases {
     private static let settings = [
@@ -57,7 +67,7 @@ final class MessageDatabases {
     private func connect(making tables: [String]) throws -> PostgreSQL {
         if let failure, .now < failure.until { throw failure.error }
         do {
-            return try PostgreSQL(url: location, setUp: [KeyedMessageTable.definition] + tables)
+            return try MessageStore.connect(to: location, setUp: [KeyedMessageTable.definition] + tables)
         } catch {
             failure = (error, .now + .milliseconds(200))
             throw error

@@ -92,6 +92,18 @@ package final class PostgreSQL: Database {
         }
     }
 
+    /// Throws unless the user may read and change those of these tables that exist.
+    package func requireRights(on tables: [String]) throws {
+        let missing: [[Value]] = try run(
+            """
+            SELECT (privilege || ' on ' || name)::bytea FROM unnest('{\(tables.joined(separator: ","))}'::text[]) AS name,
+                unnest('{SELECT,INSERT,UPDATE,DELETE}'::text[]) AS privilege
+            WHERE NOT has_table_privilege(to_regclass(name), privilege) LIMIT 1
+            """)
+        guard let right = missing.first.map({ String(decoding: $0[0].bytes, as: UTF8.self) }) else { return }
+        throw StoreError("PostgreSQL: the user lacks \(right): grant SELECT, INSERT, UPDATE and DELETE on all tables")
+    }
+
     deinit { PQfinish(handle) }
 
     /// A server that has stopped has sent a last error, and then closed the socket. So it takes two reads to notice.
