@@ -71,3 +71,7 @@ struct BulkRequestTests {
         for body in [list(1), whole + whole, #"{"all": [], "all": \#(list(1))}"#] { #expect(statuses(body) == [-400]) }
     }
 }
+
+extension JSONWriter {
+    static func text(_ value: some JSONWritable) -> String { String(decoding: bytes(value), as: UTF8.self) }
+}

@@ -72,6 +72,29 @@ final class InboxTests: Sendable {
         }
     }
 
+    /// The batches follow each other so closely that they stay queued unless somebody reads.
+    @Test(arguments: [Duration.zero, .seconds(600)])
+    func aReadAndAPollSeeEachBatch(wait: Duration) async throws {
+        let inbox = try open()
+        let generation = try await inbox.coverage(of: [one, two]).generation
+        var cursor: EventCursor?
+        for ordinal: UInt64 in 0..<200 {
+            let batch = Inbox.Batch(
+                for: [one, two], shard: ShardID(1), ordinals: Ordinal(ordinal)..<Ordinal(ordinal + 1),
+                lines: [line(ordinal)], gapsThrough: nil)
+            if wait == .zero { try await inbox.add(batch, generation: generation) }
+            let reading = Task { [cursor] in try await inbox.page(of: two, after: cursor, wait: wait) }
+            if wait > .zero {
+                _ = try await inbox.lastReport(of: [two])
+                try await inbox.add(batch, generation: generation)
+            }
+            let began = ContinuousClock.now
+            let page = try await reading.value
+            try #require(page.lines == [line(ordinal)] && .now - began < .seconds(500))
+            cursor = page.next
+        }
+    }
+
     /// Release 0.1.0 makes its own indexes when it opens a file, and adds nothing to the deferred one.
     @Test func theIndexIsMadeAgainAfterRelease010() async throws {
         let lines = (0..<6 as Range<UInt64>).map { ordinal in

@@ -24,14 +24,20 @@ package struct HTTPRequest: Sendable {
 
     /// The decoded value. `HTTPRoutes.match` refuses a request whose query is wrong.
     package func query(_ name: String) -> String? { try? parsedQuery.get()[name] }
-    package var queryNames: [String] { (try? parsedQuery.get().keys.sorted()) ?? [] }
+
+    /// The first name of the query, by the alphabet, that is not among these.
+    package func firstQueryName(notIn known: [String]) -> String? {
+        try? parsedQuery.get().keys.lazy.filter { !known.contains($0) }.min()
+    }
 
     private static func parse(query: Substring) throws(HTTPError) -> [String: String] {
         var values: [String: String] = [:]
-        for item in query.parts(between: "&") where !item.isEmpty {
-            let pair = item.parts(between: "=", maxSplits: 1)
-            let value = pair.count == 1 ? "" : try pair[1].decoded(plus: " ")
-            guard values.updateValue(value, forKey: try pair[0].decoded(plus: " ")) == nil else {
+        var rest: Substring = query
+        while !rest.isEmpty {
+            var value: Substring = rest.removePart(before: "&")
+            if value.isEmpty { continue }
+            let name: String = try value.removePart(before: "=").decoded(plus: " ")
+            guard values.updateValue(try value.decoded(plus: " "), forKey: name) == nil else {
                 throw HTTPError(.badRequest, "the query has a parameter twice; give each only once")
             }
         }

@@ -105,13 +105,12 @@ private final class RouteTable: Sendable {
 }
 
 extension Substring {
-    /// Splits bytes, not characters, which is much faster. Empty parts stay.
-    func parts(between separator: Unicode.Scalar, maxSplits: Int = .max) -> [Substring] {
-        var text = self
-        return text.withUTF8 { bytes in
-            bytes.split(separator: UInt8(ascii: separator), maxSplits: maxSplits, omittingEmptySubsequences: false)
-                .map { String(decoding: UnsafeBufferPointer(rebasing: $0), as: UTF8.self)[...] }
-        }
+    /// Removes the text up to the first separator, and that separator. It searches bytes, which is much faster than
+    /// to search characters.
+    mutating func removePart(before separator: Unicode.Scalar) -> Substring {
+        guard let end = utf8.firstIndex(of: UInt8(ascii: separator)) else { return exchange(&self, with: "") }
+        defer { self = Substring(utf8[utf8.index(after: end)...]) }
+        return Substring(utf8[..<end])
     }
 
     /// Undoes percent-encoding. Foundation would let a wrong escape pass as text.

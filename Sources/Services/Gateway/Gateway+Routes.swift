@@ -157,7 +157,7 @@ extension Gateway {
         guard !caller.isEmpty else { throw Problem(.forbidden, "your certificate has no role in this cluster") }
         guard !request.isFromAnotherOrigin else { throw Problem(.forbidden, "pages of other origins may not call") }
         let (route, parameters) = try Self.routes.match(request)
-        if let unknown = request.queryNames.first(where: { !route.query.contains($0) }) {
+        if let unknown = request.firstQueryName(notIn: route.query) {
             let known = route.query.isEmpty ? "none" : "only " + route.query.joined(separator: ", ")
             throw Problem(
                 parameter: String(unknown.prefix(64)), "there is no such parameter; this route takes \(known)")

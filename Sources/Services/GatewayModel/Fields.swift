@@ -51,7 +51,9 @@ package struct Fields {
     fileprivate static let shownErrors = 20
 
     private let values: JSONObject
-    private let path: String
+    /// The pointer to the object that has this one as a field, and the name of that field. Only an error joins them.
+    private let place: (parent: String, name: String?)
+    private var path: String { place.name.map { "\(place.parent)/\($0)" } ?? place.parent }
     private var known: [String] = []
     /// How many of the known fields the object has.
     private var knownCount = 0
@@ -62,12 +64,12 @@ package struct Fields {
         let object: JSONObject?
         do { object = try JSONObject(json) } catch { throw Problem(.malformed, "the body is no JSON: \(error)") }
         guard let object else { throw Problem(.malformed, "the body is no JSON object") }
-        self.init(object, path: "#")
+        self.init(object, at: ("#", nil))
     }
 
-    private init(_ values: JSONObject, path: String) {
+    private init(_ values: JSONObject, at place: (parent: String, name: String?)) {
         self.values = values
-        self.path = path
+        self.place = place
         known.reserveCapacity(16)
     }
 
@@ -112,7 +114,7 @@ package struct Fields {
             refuse(name, "give an object")
             return nil
         }
-        var fields = Fields(object, path: "\(path)/\(name)")
+        var fields = Fields(object, at: (path, name))
         let body = Body(&fields)
         errors += fields.finish()
         return body
@@ -142,10 +144,13 @@ extension Fields {
     package mutating func text(_ name: String, _ form: @autoclosure () -> String, where isAllowed: (String) -> Bool)
         -> String?
     {
-        let text = value(name, form()) { [required] (text: String) in
-            text.isEmpty && !required.contains(name) || isAllowed(text) ? text : nil
+        guard let field = take(name) else { return nil }
+        if case .text(let text) = field.value {
+            if text.isEmpty, !required.contains(name) { return nil }
+            if isAllowed(text) { return text.isEmpty ? nil : text }
         }
-        return text?.isEmpty == true ? nil : text
+        refuse(name, "give \(form())")
+        return nil
     }
 
     package mutating func flag(_ name: String) -> Bool? { value(name, "true or false") { (flag: Bool) in flag } }

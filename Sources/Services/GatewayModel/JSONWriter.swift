@@ -14,10 +14,6 @@ package struct JSONWriter: ~Copyable {
     /// The JSON of one value.
     package static func bytes(_ value: some JSONWritable) -> [UInt8] { write(value) { Array($0) } }
 
-    package static func text(_ value: some JSONWritable) -> String {
-        write(value) { String(decoding: $0, as: UTF8.self) }
-    }
-
     package static func write<Result>(_ value: some JSONWritable, into body: (UnsafeBufferPointer<UInt8>) -> Result)
         -> Result
     {

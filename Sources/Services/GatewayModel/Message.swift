@@ -112,33 +112,31 @@ package struct Message: Hashable, Sendable {
 
     /// Reads the message of a record. `nil` = the bytes have another digest, or do not fit the record.
     package init?(bytes: [UInt8], of record: Instruction, key: AccountKey, providers: [ParticipantID] = []) {
-        guard Digest(of: bytes) == record.messageDigest,
-            let message = try? Message(json: bytes).checked(against: record, key: key, providers: providers)
-        else { return nil }
-        self = message
+        guard Digest(of: bytes) == record.messageDigest else { return nil }
+        try? self.init(json: bytes)
+        guard check(against: record, key: key, providers: providers) else { return nil }
     }
 
-    /// This message, as the parties of a record with its digest see it. For a destination leg, it is the message of the
-    /// source leg. `nil` = it is another payment's message, or contradicts the record.
+    /// Makes this message what the parties of a record with its digest see. For a destination leg, it is the message of
+    /// the source leg. Returns `false` if it is another payment's message, or contradicts the record.
     ///
     /// The sender chooses both message and record. So each fact that both have is compared.
     ///
     /// - Parameter providers: the FX provider's participants.
-    package func checked(against record: Instruction, key: AccountKey, providers: [ParticipantID] = []) -> Message? {
+    fileprivate mutating func check(against record: Instruction, key: AccountKey, providers: [ParticipantID]) -> Bool {
         guard let source = record.sourceLegID(ifPaidBy: providers) else {
-            return fits(record, delivering: record.order?.amount, key: key) ? self : nil
+            return fits(record, delivering: record.order?.amount, key: key)
         }
         guard id.transaction == source, destination?.currency == Money.letters(record.currency),
-            let currency = CurrencyCode(number: record.currency)
-        else { return nil }
+            let paid = CurrencyCode(number: record.currency)
+        else { return false }
         // The provider pays this leg, so the payer's account and the price are not its facts.
-        var message = self
-        message.id = PaymentID(record.id)
-        message.amount = record.amount
-        message.currency = currency
-        message.debtor = Party(name: debtor?.name)
-        message.iso20022 = nil
-        return message.fits(record, delivering: record.amount, key: key) ? message : nil
+        id = PaymentID(record.id)
+        amount = record.amount
+        currency = paid
+        debtor = Party(name: debtor?.name)
+        iso20022 = nil
+        return fits(record, delivering: record.amount, key: key)
     }
 
     /// - Parameters:
@@ -195,6 +193,8 @@ struct AccountTokens: Equatable {
 /// A message that is passed on by reference. A copy of the struct would retain twenty strings.
 package final class SharedMessage: Sendable {
     package let value: Message
+    /// Each event asks, and a look at the field would copy it.
+    let isNotice: Bool
 
     /// They save the hashes of each check.
     private let tokens: AccountTokens?
@@ -202,14 +202,16 @@ package final class SharedMessage: Sendable {
     package convenience init(_ value: Message) { self.init(value, tokens: nil) }
 
     init(_ value: Message, tokens: AccountTokens?) {
+        isNotice = value.notice != nil
         self.value = value
         self.tokens = tokens
     }
 
-    /// As `Message.checked`.
+    /// The message after `Message.check`; `nil` if that fails.
     package func checked(against record: Instruction, key: AccountKey, providers: [ParticipantID]) -> SharedMessage? {
         guard record.sourceLegID(ifPaidBy: providers) == nil else {
-            return value.checked(against: record, key: key, providers: providers).map(SharedMessage.init)
+            var leg: Message = value
+            return leg.check(against: record, key: key, providers: providers) ? SharedMessage(leg) : nil
         }
         return value.fits(record, delivering: record.order?.amount, key: key, known: tokens) ? self : nil
     }

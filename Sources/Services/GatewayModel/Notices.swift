@@ -184,8 +184,7 @@ package struct NoticeView: Sendable {
     /// If the message is missing, the view has what the record says.
     /// `nil` = the record is no notice, or it cannot have had a message.
     package init?(_ line: PaymentView) {
-        // Each event asks, and a message is dear to copy.
-        guard line.isMessageMissing || line.shared?.value.notice != nil else { return nil }
+        guard line.isMessageMissing || line.shared?.isNotice == true else { return nil }
         let known: Message? = line.isMessageMissing ? Message.substitute(for: line) : line.message
         guard let message = known, let content = message.notice else { return nil }
         self.line = line

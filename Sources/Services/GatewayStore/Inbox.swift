@@ -93,6 +93,7 @@ package final class Inbox: Sendable {
         var error: (any Error)?
         var waiting: [Batch] = []
         var waitingLines = 0
+        var nextWrite: ContinuousClock.Instant = .now
         /// It holds also if the file could not store it.
         var halt: Halt?
         var hasTriedFile = false
@@ -100,6 +101,8 @@ package final class Inbox: Sendable {
 
     /// The longest authorisation timeout and one more minute, in milliseconds.
     private static let requestSpan: UInt64 = 660_000
+    /// To wake the file's thread costs as much as several events, so writes that nobody awaits keep this distance.
+    private static let writeInterval: Duration = .milliseconds(50)
 
     private let path: String
     package let topology: ClusterTopology
@@ -128,28 +131,28 @@ package final class Inbox: Sendable {
         }
     }
 
-    /// Queues a batch. It waits only if much is queued, so that small batches share a transaction.
+    /// Queues a batch, which each later call sees. It waits only if much is queued. While no poll waits, a batch may
+    /// stay queued until a later one comes.
     ///
     /// - Throws: if batches may have been lost since that generation. Subscribe again from the `coverage`.
     package func add(_ batch: Batch, generation: Int) async throws {
-        let isBusy = try shared.withLock { shared in
+        let (isBusy, isDue) = try shared.withLock { shared in
             if shared.generation != generation, let error = shared.error { throw error }
-            if shared.waiting.isEmpty { worker.start(write) }
             shared.waiting.append(batch)
             shared.waitingLines += batch.lines.count + 1
-            return shared.waitingLines > 1_000
+            return (shared.waitingLines > 1_000, shared.nextWrite <= .now)
         }
+        if isBusy || isDue || polls.isAnyWaiting { worker.start(write) }
         if isBusy { try await worker.run { _ in } }
     }
 
     @Sendable private func write(to holder: Holder) {
-        let batches = shared.withLock { shared in
-            defer {
-                shared.waiting = []
-                shared.waitingLines = 0
-            }
-            return shared.waiting
+        let batches: [Batch] = shared.withLock { shared in
+            if !shared.waiting.isEmpty { shared.nextWrite = .now + Self.writeInterval }
+            shared.waitingLines = 0
+            return exchange(&shared.waiting, with: [])
         }
+        guard !batches.isEmpty else { return }
         if let concerned = try? use(holder, { try $0.add(batches) }) { polls.wake(concerned) }
     }
 
@@ -385,7 +388,10 @@ package final class Inbox: Sendable {
     // MARK: - The file
 
     func run<Reply: Sendable>(_ work: @escaping @Sendable (InboxFile) throws -> Reply) async throws -> Reply {
-        try await worker.run { try self.use($0, work) }
+        try await worker.run { holder in
+            self.write(to: holder)
+            return try self.use(holder, work)
+        }
     }
 
     private func use<Reply>(_ holder: Holder, _ work: (InboxFile) throws -> Reply) throws -> Reply {

@@ -5,8 +5,11 @@ import Synchronization
 package final class Polls: Sendable {
     private let waiting = Mutex<[ParticipantID: [Int: AsyncStream<Void>.Continuation]]>([:])
     private let lastNumber = Atomic(0)
+    private let count: Atomic<Int> = Atomic(0)
 
     package init() {}
+
+    var isAnyWaiting: Bool { count.load(ordering: .sequentiallyConsistent) > 0 }
 
     package func wake(_ concerned: Set<ParticipantID>) {
         for poll in waiting.withLock({ waiting in concerned.compactMap { waiting[$0]?.values } }).joined() {
@@ -24,7 +27,11 @@ package final class Polls: Sendable {
         let (news, poll) = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
         let number = lastNumber.add(1, ordering: .relaxed).newValue
         waiting.withLock { $0[participant, default: [:]][number] = poll }
-        defer { waiting.withLock { $0[participant]?[number] = nil } }
+        count.add(1, ordering: .sequentiallyConsistent)
+        defer {
+            waiting.withLock { $0[participant]?[number] = nil }
+            count.subtract(1, ordering: .sequentiallyConsistent)
+        }
         if case let value = try await read(), isEnough(value) { return value }
         let timer = Task {
             try? await Task.sleep(for: time)

@@ -32,7 +32,7 @@ package struct GatewayFaultFiles: Sendable {
     }
 
     /// Whether the cluster ever had a fault or a trap at its gateways. It costs one system call.
-    package var areUsed: Bool { FileStore.exists(folder) }
+    package var areUsed: Bool { access(folder, F_OK) == 0 }
 
     /// The faults that last, the oldest first.
     package func active<Fault: Decodable>(_: Fault.Type) -> [(number: Int, fault: Fault)] {

@@ -53,10 +53,11 @@ final class Lookups: GatewayPart {
         }
         for case (let (position, name), let bytes?) in zip(unread, try await messages.get(unread.map(\.name))) {
             let line = lines[position]
-            found[position] = Message(bytes: bytes, of: line.payment, key: key, providers: providers).map(
-                SharedMessage.init)
+            guard let value = Message(bytes: bytes, of: line.payment, key: key, providers: providers) else { continue }
+            let message: SharedMessage = SharedMessage(value)
+            found[position] = message
             // The response to a request and its last event follow soon. A destination leg has an altered message.
-            if line.decision.outcome == .reserved, name.id == line.payment.id, let message = found[position] {
+            if line.decision.outcome == .reserved, name.id == line.payment.id {
                 recentMessages.add(message, as: name, bytes: bytes.count)
             }
         }

@@ -8,7 +8,8 @@ import SuanpanTLS
 
 /// One connection of a caller. It charges each request to the caller's quotas, and runs it in a task.
 final class CallerConnection {
-    private struct OpenRequest {
+    /// A class, because a struct would be copied with all its references for each look at one field.
+    private final class OpenRequest {
         let head: HTTPRequestHead
         let route: String
         let isRead: Bool
@@ -22,9 +23,20 @@ final class CallerConnection {
         /// The name of the list in the body, if the route takes many items.
         let list: String?
         let rate: RequestRate
-        let start: NIODeadline
+        let start: NIODeadline = .now()
         var held: [(quota: Quota, count: Int)] = []
         var task: Task<Void, Never>?
+
+        init(_ head: HTTPRequestHead, route: String, kind: Route.Kind, list: String?, rate: RequestRate) {
+            self.head = head
+            self.route = route
+            self.list = list
+            self.rate = rate
+            isRead = head.method == .GET || kind == .statement
+            isBulk = kind == .statement || kind == .batch
+            isUsual = kind == .usual
+            isPoll = kind == .poll || kind == .authorisation && head.method == .GET
+        }
     }
 
     let channel: any Channel
@@ -99,11 +111,8 @@ final class CallerConnection {
         let limit = listener.service.bodyLimit?(head) ?? match?.route.bodyLimit ?? Message.maximumBytes
         let kind = match?.route.kind ?? .usual
         let request = OpenRequest(
-            head: head, route: isHealth ? GatewayListener.healthRoute : match?.key ?? "other",
-            isRead: head.method == .GET || kind == .statement,
-            isBulk: kind == .statement || kind == .batch, isUsual: kind == .usual,
-            isPoll: kind == .poll || kind == .authorisation && head.method == .GET, list: match?.route.list,
-            rate: kind == .authorisation ? listener.authorisationRate : listener.rate, start: .now())
+            head, route: isHealth ? GatewayListener.healthRoute : match?.key ?? "other", kind: kind,
+            list: match?.route.list, rate: kind == .authorisation ? listener.authorisationRate : listener.rate)
         open = request
         try count()
         guard listener.knowsRevocations || isHealth else {

@@ -20,12 +20,16 @@ final class Lane: TaskExecutor {
         var isStarting = false
         /// The first steps of the next bunch.
         var bunch: [UnownedJob] = []
+        /// How many bunches have been released.
+        var released: Int = 0
     }
 
     /// With so many open requests, a bunch waits for more: a little for each open one, and up to a limit.
+    /// A full bunch does not wait, because further requests would save little.
     private static let busyRequests = 8
-    private static let waitOfEach = TimeAmount.microseconds(100)
-    private static let longestWait = TimeAmount.milliseconds(6)
+    private static let waitOfEach = TimeAmount.microseconds(200)
+    private static let longestWait = TimeAmount.milliseconds(12)
+    private static let fullBunch: Int = 24
 
     private let queue = DispatchQueue(label: "caller")
     private let state = Mutex(State())
@@ -40,10 +44,10 @@ final class Lane: TaskExecutor {
 
     /// - Parameter work: returns what the event loop is to do with its result.
     func start(_ work: @escaping @Sendable () async -> @Sendable () -> Void) -> Task<Void, Never> {
-        let (others, beginsBunch) = state.withLock { state in
+        let (others, place, number) = state.withLock { state in
             state.isStarting = true
             state.open += 1
-            return (state.open - 1, state.bunch.isEmpty)
+            return (state.open - 1, state.bunch.count + 1, state.released)
         }
         let task = Tenant.$current.withValue(tenant) {
             Task(executorPreference: self) {
@@ -55,15 +59,17 @@ final class Lane: TaskExecutor {
             }
         }
         state.withLock { $0.isStarting = false }
-        guard beginsBunch else { return task }
+        guard place == 1 || place == Self.fullBunch else { return task }
         let release: @Sendable () -> Void = {
             self.add { state in
+                guard state.released == number else { return }
+                state.released += 1
                 let bunch = exchange(&state.bunch, with: [])
                 state.jobs += bunch
             }
         }
         // The event loop first reads all sockets that are ready.
-        if others < Self.busyRequests {
+        if others < Self.busyRequests || place == Self.fullBunch {
             loop.execute(release)
         } else {
             loop.scheduleTask(in: min(Self.waitOfEach * others, Self.longestWait), release)

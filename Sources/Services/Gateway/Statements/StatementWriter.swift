@@ -13,7 +13,7 @@ actor StatementWriter {
         let type: String
         /// Before the entries, between two of them, and after them.
         let head, separator, tail: String
-        let entry: @Sendable (Event) -> String
+        let writeEntry: @Sendable (Event, inout ByteBuffer) -> Void
     }
 
     let format: Format
@@ -22,6 +22,8 @@ actor StatementWriter {
     /// `nil` after the last part.
     private var lines: BookedLines?
     private var isFirst = true
+    /// The length of the last part, which the next one will probably have too.
+    private var lastBytes: Int = 0
 
     init(_ statement: CheckedStatement, format: Format, in statements: Statements) {
         self.format = format
@@ -38,10 +40,12 @@ actor StatementWriter {
             part.writeString(format.tail)
             return part.readableBytes == 0 ? nil : part
         }
+        part.reserveCapacity(minimumWritableBytes: lastBytes)
+        defer { lastBytes = part.readableBytes }
         for view in try await lookups.described(some, for: participant) {
             guard let event = Event(view, for: participant) else { continue }
             if !isFirst { part.writeString(format.separator) }
-            part.writeString(format.entry(event))
+            format.writeEntry(event, &part)
             isFirst = false
         }
         lines = rest
@@ -93,7 +97,7 @@ extension CheckedStatement {
             })
         return .init(
             type: "application/json", head: JSON.text(head).dropLast() + #","entries":["#, separator: ",", tail: "]}\n"
-        ) { JSONWriter.text($0) }
+        ) { event, part in JSONWriter.write(event) { _ = part.writeBytes(UnsafeRawBufferPointer($0)) } }
     }
 
     /// `suanpan window reconcile` reads these columns.
@@ -114,7 +118,7 @@ extension CheckedStatement {
         return .init(
             type: "text/csv; charset=utf-8", head: CSVWriter(columns, forSpreadsheet: true).text, separator: "",
             tail: tail.joined()
-        ) { CSVWriter(fields(of: $0)).text }
+        ) { $1.writeString(CSVWriter(fields(of: $0)).text) }
     }
 
     private func fields(of event: Event) -> [String] {
@@ -169,14 +173,15 @@ extension CheckedStatement {
                 count: total.count
             ).text
         }
-        return .init(type: "application/xml", head: frame.head, separator: "", tail: last.joined() + frame.tail) {
-            event in
-            if let payment = event.payment.reported { return payment.booking(of: participant, agents, calendar).text }
+        @Sendable func booking(of event: Event) -> Booking {
+            if let payment = event.payment.reported { return payment.booking(of: participant, agents, calendar) }
             let record = event.payment.record
             return Booking(
                 record.id.clearingReference, units: UInt128(record.amount), currency, isCredit: event.type == .deposit,
-                on: calendar.day(at: event.payment.decision?.ledgerTime ?? now), note: event.type.rawValue
-            ).text
+                on: calendar.day(at: event.payment.decision?.ledgerTime ?? now), note: event.type.rawValue)
+        }
+        return .init(type: "application/xml", head: frame.head, separator: "", tail: last.joined() + frame.tail) {
+            $1.writeString(booking(of: $0).text)
         }
     }
 }

@@ -30,13 +30,22 @@ struct BookedLines: Sendable {
         var times: ClosedRange<WallTime>?
     }
 
+    /// The events of one shard that were read last, and how many of them are booked.
+    private struct Page {
+        let shard: ShardID
+        var lines: [PaymentNotification] = []
+        var booked: Int = 0
+
+        var nextTime: WallTime { lines[booked].decision.ledgerTime }
+    }
+
     private static let linesOfStep = 200
 
     private let inbox: Inbox
     private let window: WindowID
     private let expected: Sums?
-    /// The shards that may have more lines.
-    private var shards: [(id: ShardID, page: ArraySlice<PaymentNotification>, last: PaymentNotification?)]
+    /// Of the shards that may have more lines.
+    private var pages: [Page]
     /// The sums of the lines read so far.
     private(set) var sums: Sums
 
@@ -45,31 +54,42 @@ struct BookedLines: Sendable {
         self.inbox = inbox
         self.window = window
         self.expected = expected
-        shards = (1...inbox.topology.shardCount).map { (ShardID(UInt16($0)), [], nil) }
+        pages = (1...inbox.topology.shardCount).map { Page(shard: ShardID(UInt16($0))) }
         let empty = SettlementRow(participant: participant, currency: 0)
         sums = Sums(payments: empty, cash: empty)
     }
 
     /// The next lines; `nil` after the last one.
     mutating func next() async throws -> [PaymentNotification]? {
-        var lines: [PaymentNotification] = []
-        while lines.count < Self.linesOfStep {
-            while let at = shards.firstIndex(where: \.page.isEmpty) {
+        while !pages.isEmpty {
+            while let at = pages.firstIndex(where: { $0.booked == $0.lines.count }) {
                 try Task.checkCancellation()
-                let page = try await inbox.lines(
-                    of: sums.payments.participant, in: window, shard: shards[at].id, after: shards[at].last)
-                if page.isEmpty { shards.remove(at: at) } else { shards[at] = (shards[at].id, page[...], page.last) }
+                let shard: ShardID = pages[at].shard
+                let lines: [PaymentNotification] = try await inbox.lines(
+                    of: sums.payments.participant, in: window, shard: shard, after: pages[at].lines.last)
+                if lines.isEmpty { pages.remove(at: at) } else { pages[at] = Page(shard: shard, lines: lines) }
             }
-            func time(_ at: Int) -> WallTime { shards[at].page.first?.decision.ledgerTime ?? .zero }
-            guard let at = shards.indices.min(by: { time($0) < time($1) }) else { break }
-            let line = shards[at].page.removeFirst()
-            if book(line) { lines.append(line) }
+            if case let lines = mergePages(), !lines.isEmpty { return lines }
         }
-        guard lines.isEmpty else { return lines }
         guard expected ?? sums == sums else {
             throw Problem(.unavailable, "the gateway's events have just changed: send the same request again")
         }
         return nil
+    }
+
+    /// Books lines until a page ends, or a step is full. Returns those that move funds.
+    private mutating func mergePages() -> [PaymentNotification] {
+        var lines: [PaymentNotification] = []
+        lines.reserveCapacity(Self.linesOfStep)
+        while lines.count < Self.linesOfStep,
+            let at = pages.indices.min(by: { pages[$0].nextTime < pages[$1].nextTime })
+        {
+            let line: PaymentNotification = pages[at].lines[pages[at].booked]
+            if book(line) { lines.append(line) }
+            pages[at].booked += 1
+            if pages[at].booked == pages[at].lines.count { break }
+        }
+        return lines
     }
 
     /// Adds a line to the sums, and returns whether it moves the participant's funds.
