@@ -92,14 +92,14 @@ let sources: [Target] = [
         "SystemPackage"),
 
     // What an operator does to a cluster.
+    library("Operations/Directory", imports: "ClearingModel", "Codes", "CommandSupport", "Digests", "Text", "Wire"),
     coldLibrary(
-        "Operations/Workspace", imports: "ClearingModel", "Codes", "CommandSupport", "Configuration", "Digests", "FX",
+        "Operations/Workspace", imports: "ClearingModel", "CommandSupport", "Configuration", "Digests", "FX",
         "FileFormats", "Files", "Settlement", "SuanpanClient", "TLS", "Text", "Wire"),
     coldLibrary(
         "Operations/Admin", imports: "Backup", "CPlatform", "ClearingModel", "ClientCore", "CommandSupport",
-        "Configuration", "Files", "Growth", "HTTP", "ISO20022", "Meters", "Settlement", "SuanpanClient", "TLS", "Text",
-        "Wire",
-        "Workspace", "AsyncAlgorithms", "SystemPackage"),
+        "Configuration", "Directory", "Files", "Growth", "HTTP", "ISO20022", "Meters", "Settlement", "SuanpanClient",
+        "TLS", "Text", "Wire", "Workspace", "AsyncAlgorithms", "SystemPackage"),
     coldLibrary(
         "Operations/GatewayProcess", imports: "CMalloc", "Cards", "ClearingModel", "CommandSupport", "Configuration",
         "FX", "Faults", "Files", "Gateway", "GatewayStore", "HTTP", "ISO20022", "SQL", "Service", "SuanpanClient",
@@ -134,19 +134,18 @@ let sources: [Target] = [
         "SQL", "Settlement", "SuanpanClient", "Supervisor", "Text", "Wire", "Workload", "Workspace", "NIOCore",
         "ServiceLifecycle"),
     coldLibrary(
-        "Lab/Console", imports: "Admin", "ClearingModel", "ClientCore", "CommandSupport", "Configuration", "Embedded",
-        "Faults", "Files", "GatewayModel", "Growth", "HTTP", "Reports", "Settlement", "SuanpanClient", "Supervisor",
-        "Text", "Wire", "Workload", "Workspace", "NIOCore", "NIOHTTP1", "NIOPosix"),
+        "Lab/Console", imports: "Admin", "ClearingModel", "ClientCore", "CommandSupport", "Configuration", "Directory",
+        "Embedded", "Faults", "Files", "GatewayModel", "Growth", "HTTP", "Reports", "Settlement", "SuanpanClient",
+        "Supervisor", "Text", "Wire", "Workload", "Workspace", "NIOCore", "NIOHTTP1", "NIOPosix"),
 
     // The program.
     coldLibrary(
         "CLI/Commands", imports: "Admin", "Audit", "Backup", "Cards", "ClearingModel", "ClientCore", "Codes",
-        "CommandSupport", "Configuration", "Console", "Embedded", "Experiments", "FX", "Faults", "Files",
+        "CommandSupport", "Configuration", "Console", "Directory", "Embedded", "Experiments", "FX", "Faults", "Files",
         "GatewayModel", "GatewayProcess", "Growth", "HTTP", "ISO20022", "Meters", "Node", "Oversight", "Products",
-        "Reports",
-        "SQL", "Service", "Settlement", "SimulatedBanks", "SuanpanClient", "Supervisor", "TLS", "TestAccounts", "Text",
-        "Wire", "Workload", "Workspace", "ArgumentParser", "Logging", "NIOCore", "NIOHTTP1", "ServiceLifecycle",
-        "UnixSignals"),
+        "Reports", "SQL", "Service", "Settlement", "SimulatedBanks", "SuanpanClient", "Supervisor", "TLS",
+        "TestAccounts", "Text", "Wire", "Workload", "Workspace", "ArgumentParser", "Logging", "NIOCore", "NIOHTTP1",
+        "ServiceLifecycle", "UnixSignals"),
     program("CLI/suanpan", imports: "Commands"),
 
     example("Bank"),
@@ -215,8 +214,8 @@ let tests: [Target] = [
         "NodeTests", imports: "ClearingModel", "Engine", "FileFormats", "HTTP", "LogStore", "Meters", "Node", "Service",
         "TLS", "TestKit", "Text", "Wire", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix"),
     test(
-        "OperationsTests", imports: "Admin", "ClearingModel", "CommandSupport", "Configuration", "Digests", "Faults",
-        "FileFormats", "Files", "Supervisor", "TLS", "Text", "ToolTestKit", "Wire", "Workspace"),
+        "OperationsTests", imports: "Admin", "ClearingModel", "CommandSupport", "Configuration", "Digests", "Directory",
+        "Faults", "FileFormats", "Files", "Supervisor", "TLS", "Text", "ToolTestKit", "Wire", "Workspace"),
     test(
         "OversightTests", imports: "ArchiveRows", "ClearingModel", "ClientCore", "CommandSupport", "Oversight",
         "Settlement", "TestKit", "Text", "ToolTestKit", "Wire"),

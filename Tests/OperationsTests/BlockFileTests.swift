@@ -1,5 +1,6 @@
 import SuanpanClearingModel
 import SuanpanDigests
+import SuanpanDirectory
 import SuanpanWorkspace
 import Testing
 

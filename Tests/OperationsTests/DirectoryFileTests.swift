@@ -1,5 +1,6 @@
 import SuanpanClearingModel
 import SuanpanConfiguration
+import SuanpanDirectory
 import SuanpanText
 import SuanpanWire
 import SuanpanWorkspace
@@ -35,12 +36,12 @@ struct DirectoryFileTests {
                 responseTimeout: 20),
         ]
         #expect(file.changes == expected.map { .participant($0) })
-        #expect(try DirectoryFile(text: DirectoryFile.csv(expected), file: "p.csv").changes == file.changes)
+        #expect(try DirectoryFile(text: DirectoryList(expected).csv, file: "p.csv").changes == file.changes)
         let slow = try DirectoryFile(
             text: "id,kind,currency,netDebitCapMinorUnits,responseTimeoutMs\n7,bank,CNY,5,2500\n", file: "p.csv")
         let bank = Participant(id: ParticipantID(7), kind: .bank, currency: 156, netDebitCap: 5, responseTimeout: 25)
         #expect(slow.changes == [.participant(bank)])
-        #expect(try DirectoryFile(text: DirectoryFile.csv([bank]), file: "p.csv").changes == slow.changes)
+        #expect(try DirectoryFile(text: DirectoryList([bank]).csv, file: "p.csv").changes == slow.changes)
         // Columns may stand in another order, with CRLF, quotes and notes.
         let other = "kind,id,netDebitCapMinorUnits,currency\r\n# a note\r\n\"bank\",1001,5,CNY\r\n"
         #expect(try DirectoryFile(text: other, file: "p.csv").changes.count == 1)
@@ -70,6 +71,15 @@ struct DirectoryFileTests {
         #expect(file.edits(of: [strict]) == [ConditionalChange(from: strict, to: strict)])
     }
 
+    @Test func theJSONOfAListHasTheFilledColumns() {
+        let bank = Participant(id: ParticipantID(9), kind: .bank, currency: 156, netDebitCap: 5)
+        let profile = ParticipantProfile(participant: bank.id, name: "=\"7\"", clearingSystem: "X", memberID: "007")
+        #expect(
+            JSON.text(DirectoryList([bank], profiles: [profile]))
+                == #"[{"clearingSystem":"X","currency":"CNY","id":9,"inDefault":false,"kind":"bank","memberId":"007","#
+                + #""name":"=\"7\"","netDebitCapMinorUnits":5,"responseTimeoutMs":1000,"status":"active"}]"#)
+    }
+
     @Test func permissions() throws {
         let permissions = [
             Permission(instructing: ParticipantID(7), debtors: .every(.bank), maximumAmount: 1_000_000),
@@ -78,7 +88,7 @@ struct DirectoryFileTests {
                 kinds: [InstructionKinds(.payout), InstructionKinds(.gatewayPayment)], maximumAmount: 5, floorLimit: 0,
                 dailyCap: 50, reservedCap: 0, status: .blocked),
         ]
-        let file = try DirectoryFile(text: DirectoryFile.csv(permissions), file: "m.csv")
+        let file = try DirectoryFile(text: DirectoryList(permissions).csv, file: "m.csv")
         #expect(file.changes == permissions.map { .permission($0) })
         // Without the optional columns every payment needs the bank's authorisation.
         let short = "instructing,debtors,kinds,maximumAmountMinorUnits\n7,every bank,payments,1000000\n"

@@ -1,6 +1,7 @@
 import SuanpanClearingModel
 import SuanpanConfiguration
 import SuanpanDigests
+import SuanpanDirectory
 import SuanpanWire
 import SuanpanWorkspace
 import Testing
@@ -35,7 +36,7 @@ struct MerchantFileTests {
     @Test func aFormulaIsEscapedAndComesBack() throws {
         var merchant = merchants[0]
         merchant.name = "=1+1"
-        let text = DirectoryFile.csv([merchant])
+        let text = DirectoryList([merchant]).csv
         #expect(text.contains(",'=1+1,"))
         #expect(try DirectoryFile(text: text, file: "m.csv").changes == [.merchant(merchant)])
     }
@@ -54,7 +55,7 @@ struct MerchantFileTests {
     }
 
     @Test func writtenAndReadAgain() throws {
-        let file = try DirectoryFile(text: DirectoryFile.csv(merchants), file: "m.csv")
+        let file = try DirectoryFile(text: DirectoryList(merchants).csv, file: "m.csv")
         #expect(file.hasMerchants && file.changes == merchants.map { .merchant($0) })
         #expect(try DirectoryFile(text: Self.short, file: "m.csv", key: Self.key).changes == [.merchant(merchants[0])])
     }

@@ -1,6 +1,7 @@
 import SuanpanClearingModel
 import SuanpanCommandSupport
 import SuanpanConfiguration
+import SuanpanDirectory
 import SuanpanText
 import SuanpanWire
 import SuanpanWorkspace
@@ -32,13 +33,13 @@ struct ProfileTests {
 
     @Test func readAndWrittenAgain() throws {
         #expect(try DirectoryFile(text: Self.text, file: "p.csv").changes == records)
-        let written = DirectoryFile.csv(participants, profiles: profiles)
+        let written = DirectoryList(participants, profiles: profiles).csv
         #expect(try DirectoryFile(text: written, file: "p.csv").changes == records)
         // A combining mark forms one Character with the quote before it.
         let odd = ParticipantProfile(
             participant: ParticipantID(1), name: "\u{301} \"\u{301}", codePrefix: "33",
             repairURL: "https://a.example/?b,c")
-        let file = try DirectoryFile(text: DirectoryFile.csv([participants[0]], profiles: [odd]), file: "p.csv")
+        let file = try DirectoryFile(text: DirectoryList([participants[0]], profiles: [odd]).csv, file: "p.csv")
         #expect(file.changes.last == .profile(odd))
     }
 

@@ -7,6 +7,7 @@ import SuanpanClientCore
 import SuanpanCodes
 import SuanpanCommandSupport
 import SuanpanConfiguration
+import SuanpanDirectory
 import SuanpanFiles
 import SuanpanISO20022
 import SuanpanNode

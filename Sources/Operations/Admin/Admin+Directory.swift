@@ -4,6 +4,7 @@ import SuanpanClient
 import SuanpanClientCore
 import SuanpanCommandSupport
 import SuanpanConfiguration
+import SuanpanDirectory
 import SuanpanWire
 import SuanpanWorkspace
 

@@ -1,6 +1,9 @@
 extension String {
     /// How many columns of a terminal the text takes. A Chinese character takes two.
-    package var displayWidth: Int { reduce(0) { $0 + $1.displayWidth } }
+    package var displayWidth: Int {
+        // Most texts are printable ASCII, and need no search for the ends of their characters.
+        utf8.allSatisfy { (0x20...0x7E).contains($0) } ? utf8.count : reduce(0) { $0 + $1.displayWidth }
+    }
 
     /// The text, or as much of it as fits `width` columns together with an ellipsis.
     package func shortened(to width: Int) -> String {

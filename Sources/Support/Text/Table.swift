@@ -19,22 +19,29 @@ package struct Table: Sendable {
 
     /// Whether a cell is numeric, like `7`, `-5,200.00` or `-`. Ids, addresses and lists such as `1,2,3` are not.
     private static func isNumber(_ cell: String) -> Bool {
-        let parts = cell.dropFirst(cell.hasPrefix("-") ? 1 : 0).split(separator: ".")
-        let groups = parts.first?.split(separator: ",") ?? []
+        let digits: ClosedRange<UInt8> = UInt8(ascii: "0")...UInt8(ascii: "9")
+        if cell.utf8.allSatisfy(digits.contains) { return true }
+        let parts = cell.utf8.dropFirst(cell.hasPrefix("-") ? 1 : 0).split(separator: UInt8(ascii: "."))
+        let groups = parts.first?.split(separator: UInt8(ascii: ",")) ?? []
         return parts.count <= 2 && groups.dropFirst().allSatisfy { $0.count == 3 }
-            && (groups + parts.dropFirst()).joined().allSatisfy(\.isNumber)
+            && (groups + parts.dropFirst()).joined().allSatisfy(digits.contains)
     }
 
     package var text: String {
-        let widths = widths
-        return lines.map { row in
-            let cells = row.indices.map { column -> String in
-                let pad = String(repeating: " ", count: widths[column] - row[column].displayWidth)
-                return isRight[column] ? pad + row[column] : row[column] + pad
+        let widths: [Int] = widths
+        var bytes: [UInt8] = []
+        let space: UInt8 = UInt8(ascii: " ")
+        for row in lines {
+            for (column, cell) in row.enumerated() {
+                let padding: Int = widths[column] - cell.displayWidth
+                bytes += repeatElement(space, count: (column == 0 ? 0 : 2) + (isRight[column] ? padding : 0))
+                bytes += cell.utf8
+                bytes += repeatElement(space, count: isRight[column] ? 0 : padding)
             }
-            let line = cells.joined(separator: "  ")
-            return String(line.reversed().drop { $0 == " " }.reversed()) + "\n"
-        }.joined()
+            while bytes.last == space { bytes.removeLast() }
+            bytes.append(UInt8(ascii: "\n"))
+        }
+        return String(decoding: bytes, as: UTF8.self)
     }
 
     private var widths: [Int] { isRight.indices.map { column in lines.map { $0[column].displayWidth }.max() ?? 0 } }

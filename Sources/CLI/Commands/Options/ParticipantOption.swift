@@ -3,6 +3,7 @@ import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanCommandSupport
+import SuanpanDirectory
 import SuanpanSupervisor
 import SuanpanWire
 import SuanpanWorkspace

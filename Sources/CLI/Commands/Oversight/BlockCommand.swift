@@ -2,6 +2,7 @@ import ArgumentParser
 import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanCommandSupport
+import SuanpanDirectory
 import SuanpanSupervisor
 import SuanpanText
 import SuanpanWire

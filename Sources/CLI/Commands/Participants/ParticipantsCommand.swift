@@ -3,6 +3,7 @@ import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClientCore
 import SuanpanCommandSupport
+import SuanpanDirectory
 import SuanpanSimulatedBanks
 import SuanpanSupervisor
 import SuanpanText
@@ -95,48 +96,23 @@ struct ParticipantsList: AsyncParsableCommand {
         let tables = DirectoryTables(names: ParticipantNames(profiles))
         if subject == .merchants {
             let merchants = try await client.merchants()
-            return show(tables.merchants(merchants), DirectoryFile.csv(merchants))
+            return show(tables.merchants(merchants), DirectoryList(merchants))
         }
         let participants = try await client.allParticipants()
         if subject == .permissions {
             let permissions = try await client.permissions()
-            return show(tables.permissions(permissions, among: participants), DirectoryFile.csv(permissions))
+            return show(tables.permissions(permissions, among: participants), DirectoryList(permissions))
         }
         if csv, try await !client.blocks().isEmpty {
             Terminal.note("blocks are not in this file: 'suanpan oversight block list --csv'")
         }
         show(
             subject == .profiles ? tables.profiles(participants) : tables.participants(participants),
-            DirectoryFile.csv(participants, profiles: profiles), inDefault: participants.map(\.isInDefault))
+            DirectoryList(participants, profiles: profiles))
     }
 
-    /// The JSON has the columns of the CSV. It also shows defaults, which no import can change.
-    private func show(_ table: @autoclosure () -> Table, _ file: @autoclosure () -> String, inDefault: [Bool]? = nil) {
-        guard output.json else { return Terminal.out(csv ? file() : table().text) }
-        var errors: [FileError] = []
-        let read = CSVTable(file(), errors: &errors)
-        let objects = read.rows.enumerated().map { index, row in
-            let fields = zip(read.header, row).filter { !$1.text.isEmpty }.map {
-                ($0.text, Field($1.text, of: $0.text))
-            }
-            return Dictionary(
-                uniqueKeysWithValues: fields + (inDefault.map { [("inDefault", Field($0[index]))] } ?? []))
-        }
-        output.render(objects, text: "")
-    }
-
-    private struct Field: Encodable {
-        private let value: any Encodable
-
-        init(_ flag: Bool) { value = flag }
-
-        init(_ text: String, of column: String) {
-            // A shop may be called "7", and a member id keeps its leading zeros.
-            let texts = ["name", "city", "latinName", "latinCity", "clearingSystem", "memberId", "codePrefix"]
-            if !texts.contains(column), let number = UInt64(text) { value = number } else { value = text }
-        }
-
-        func encode(to encoder: any Encoder) throws { try value.encode(to: encoder) }
+    private func show(_ table: @autoclosure () -> Table, _ list: @autoclosure () -> DirectoryList) {
+        output.json ? output.render(list(), text: "") : Terminal.out(csv ? list().csv : table().text)
     }
 }
 

@@ -4,6 +4,7 @@ import SuanpanClearingModel
 import SuanpanClient
 import SuanpanClientCore
 import SuanpanCommandSupport
+import SuanpanDirectory
 import SuanpanFiles
 import SuanpanGatewayModel
 import SuanpanOversight

@@ -3,6 +3,7 @@ import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanCommandSupport
+import SuanpanDirectory
 import SuanpanSettlement
 import SuanpanSimulatedBanks
 import SuanpanSupervisor

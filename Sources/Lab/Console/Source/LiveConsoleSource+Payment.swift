@@ -2,6 +2,7 @@ import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClientCore
 import SuanpanCommandSupport
+import SuanpanDirectory
 import SuanpanGatewayModel
 import SuanpanReports
 import SuanpanSupervisor

@@ -10,8 +10,8 @@ struct RowReader {
     let header: CSVHeader
     let fields: [CSVTable.Field]
     private(set) var errors: [FileError] = []
-    /// The columns in which the row has a value, without their units.
-    var named: Set<String> { Set(names.filter { field($0) != nil }.map(DirectoryFile.withoutUnit)) }
+    /// For each column, whether the row has a value there.
+    var isFilled: [Bool] { names.indices.map { !fields[$0].text.isEmpty } }
     /// Names the participant, permission or merchant of the row, also if other fields are wrong.
     private(set) var key: String?
     /// The currency that the row names.
@@ -127,7 +127,7 @@ struct RowReader {
             ("codePrefix", ParticipantProfile(participant: participant, name: "-", codePrefix: whole.codePrefix)),
             ("repairUrl", ParticipantProfile(participant: participant, name: "-", repairURL: whole.repairURL)),
         ]
-        for (column, part) in parts {
+        for (column, part) in parts where part != valid {
             if let reason = part.inputError { report(column, reason) }
         }
         return whole
@@ -293,51 +293,24 @@ extension Permission.Debtors {
         case .every(let kind): "every \(kind)"
         }
     }
-
-    /// The currencies of those participants that are among these debtors.
-    package func currencies(among participants: [ParticipantID: Participant]) -> Set<UInt16> {
-        switch self {
-        case .one(let id): participants[id].map { [$0.currency] } ?? []
-        case .every(let kind): Set(participants.values.lazy.filter { $0.kind == kind }.map(\.currency))
-        }
-    }
 }
 
-extension DirectoryFile {
-    /// Writes participants as CSV, which can be imported again.
-    package static func csv(_ participants: [Participant], profiles: [ParticipantProfile] = []) -> String {
-        let profiles = ParticipantNames(profiles)
-        return csv(participantColumns, participants) { one in
-            let profile = profiles[one.id] ?? ParticipantProfile(participant: one.id, name: "")
-            return [
-                "\(one.id)", "\(one.kind)", "\(one.status)", Money.letters(one.currency), "\(one.netDebitCap)",
-                "\(Int(one.responseTimeout) * 100)",
-            ] + profile.texts
-        }
+/// The currencies of the participants that a permission can name as its debtors.
+struct DebtorCurrencies {
+    private var ofParticipant: [ParticipantID: UInt16] = [:]
+    private var ofKind: [ParticipantKind: Set<UInt16>] = [:]
+
+    init(_ participants: [Participant]) { for participant in participants { add(participant) } }
+
+    mutating func add(_ participant: Participant) {
+        ofParticipant[participant.id] = participant.currency
+        ofKind[participant.kind, default: []].insert(participant.currency)
     }
 
-    package static func csv(_ permissions: [Permission]) -> String {
-        csv(permissionColumns, permissions) { one in
-            let kinds = one.kinds == .payments ? "payments" : one.kindNames.joined(separator: "+")
-            let amounts = [one.maximumAmount, one.floorLimit, one.dailyCap, one.reservedCap].map { "\($0)" }
-            return ["\(one.instructing)", one.debtors.text, kinds] + amounts + ["\(one.status)"]
+    subscript(debtors: Permission.Debtors) -> Set<UInt16> {
+        switch debtors {
+        case .one(let id): ofParticipant[id].map { [$0] } ?? []
+        case .every(let kind): ofKind[kind] ?? []
         }
-    }
-
-    package static func csv(_ merchants: [Merchant]) -> String {
-        csv(merchantColumns, merchants) { one in
-            // A spreadsheet would round a token that looks like a number.
-            [
-                "\(one.id)", "\(one.acquirer)", one.account.tokenText, "\(one.category)",
-                one.name,
-                one.city, "\(one.status)", one.country, one.latinName, one.latinCity,
-            ]
-        }
-    }
-
-    private static func csv<Row>(_ columns: [String], _ rows: [Row], fields: (Row) -> [String]) -> String {
-        var file = CSVWriter(columns.map { amounts.contains($0) ? Self.columns(ofAmount: $0).minorUnits : $0 })
-        for row in rows { file.append(fields(row)) }
-        return file.text
     }
 }

@@ -29,13 +29,11 @@ package struct DirectoryTables {
 
     /// One line for each term of a permission. Terms that restrict nothing are left out.
     package func permissions(_ permissions: [Permission], among participants: [Participant]) -> Table {
-        let byID = Dictionary(participants.map { ($0.id, $0) }) { $1 }
-        let currencies = Dictionary(
-            uniqueKeysWithValues: Set(permissions.map(\.debtors)).map { ($0, $0.currencies(among: byID)) })
+        let currencies: DebtorCurrencies = DebtorCurrencies(participants)
         let rows = permissions.flatMap { one -> [[String]] in
             // A permission has no currency: its minor units apply in the currency of each debtor.
             func money(_ amount: UInt64) -> String {
-                guard let all = currencies[one.debtors], all.count == 1, let currency = all.first else {
+                guard case let all = currencies[one.debtors], all.count == 1, let currency = all.first else {
                     return "\(amount.grouped) minor units"
                 }
                 return "\(Money(amount, currency: currency))"

@@ -9,9 +9,9 @@ extension DirectoryFile {
 
     /// For each item of the file, the change from what the directory has.
     package func edits(of present: [DirectoryChange]) -> [ConditionalChange] {
-        let known = Dictionary(present.map { (Self.key($0), $0) }) { $1 }
+        let places: [String: Int] = Dictionary(zip(present.lazy.map(Self.key), 0...)) { $1 }
         return changes.indices.map { position in
-            let read = known[Self.key(changes[position])]
+            let read: DirectoryChange? = places[Self.key(changes[position])].map { present[$0] }
             return ConditionalChange(from: read, to: item(at: position, replacing: read))
         }
     }
@@ -69,9 +69,10 @@ extension DirectoryFile {
             let profile = next < edits.count && lines[next] == lines[position] ? edits[next] : nil
             guard let old = edit.read else {
                 added += 1
+                guard added <= Self.shownAdditions else { continue }
                 let values = (profile.map { Self.fields($0.new) } ?? []).filter { $0.text != Self.noValue }
                 let details = values.map { ", \($0.column) \($0.text)" }.joined()
-                if added <= Self.shownAdditions { text.append("\(key): new\(details)") }
+                text.append("\(key): new\(details)")
                 continue
             }
             var pairs = edit.changesNothing ? [] : Array(zip(Self.fields(old), Self.fields(edit.new)))
@@ -98,15 +99,13 @@ extension DirectoryFile {
                 ("responseTimeoutMs", "\(Int(one.responseTimeout) * 100)"),
             ]
         case .profile(let one): zip(profileColumns, one.texts).map { ($0, $1.isEmpty ? noValue : $1) }
-        case .permission(let one): fields(csv: csv([one]))
-        case .merchant(let one), .ownMerchant(let one): fields(csv: csv([one]))
+        case .permission(let one): fields(of: DirectoryList([one]))
+        case .merchant(let one), .ownMerchant(let one): fields(of: DirectoryList([one]))
         case .calendar, .defaulted, .standIn, .block: []
         }
     }
 
-    private static func fields(csv: String) -> [(column: String, text: String)] {
-        var errors: [FileError] = []
-        let table = CSVTable(csv, errors: &errors)
-        return zip(table.header, table.rows.joined()).map { ($0.text, $1.text) }
+    private static func fields(of list: DirectoryList) -> [(column: String, text: String)] {
+        zip(list.columns, list.rows.joined()).map { ($0, $1) }
     }
 }

@@ -1,5 +1,4 @@
 import SuanpanClearingModel
-import SuanpanConfiguration
 import SuanpanDigests
 import SuanpanText
 import SuanpanWire
@@ -128,6 +127,9 @@ package struct DirectoryFile: Sendable {
             errors.isEmpty || !table.rows.isEmpty
         else { throw ImportError(file: file, errors: errors) }
         var seen: [String: Int] = [:]
+        let plainNames: [String] = names.map(Self.withoutUnit)
+        // Most rows fill the same columns, and share one set.
+        var sets: [[Bool]: Set<String>] = [:]
         for row in table.rows where errors.count < CSVTable.mostErrors {
             var reader = RowReader(header: table.columns, fields: row)
             let read = content.changes(&reader, key: key)
@@ -139,8 +141,11 @@ package struct DirectoryFile: Sendable {
                     seen[key] = row[0].line
                 }
             }
+            let isFilled: [Bool] = reader.isFilled
+            let filled: Set<String> = sets[isFilled] ?? Set(zip(plainNames, isFilled).filter(\.1).map(\.0))
+            sets[isFilled] = filled
             for change in read {
-                named.append(reader.named)
+                named.append(filled)
                 currencies.append(reader.currency)
                 changes.append(change)
                 lines.append(row[0].line)
@@ -218,8 +223,10 @@ package struct DirectoryFile: Sendable {
         profiles: [ParticipantProfile] = [], in topology: ClusterTopology
     ) -> [FileError] {
         var known = Dictionary(existing.map { ($0.id, $0) }) { $1 }
+        var debtorCurrencies: DebtorCurrencies = DebtorCurrencies(existing)
         // A permission for the same participants as another one replaces it.
-        var allPermissions = Set(permissions.map { Self.key(.permission($0)) })
+        let present: [String: Permission] = Dictionary(permissions.map { (Self.key(.permission($0)), $0) }) { $1 }
+        var allPermissions = Set(present.keys)
         var allMerchants = merchants
         var errors: [FileError] = []
         // The participant that has each BIC and member id, in each currency.
@@ -234,9 +241,16 @@ package struct DirectoryFile: Sendable {
         for profile in profiles {
             for identifier in identifiers(profile) { owners[identifier.text] = profile.participant }
         }
-        // No rule here depends on a value that a participant or a merchant keeps.
-        let items = edits(of: permissions.map { .permission($0) } + profiles.map { .profile($0) }).map(\.new)
-        for (change, (line, currency)) in zip(items, zip(lines, currencies)) {
+        let names: ParticipantNames = ParticipantNames(profiles)
+        for (position, (line, currency)) in zip(lines, currencies).enumerated() {
+            // No rule here depends on a value that a participant or a merchant keeps.
+            let kept: DirectoryChange? =
+                switch changes[position] {
+                case .permission: present[Self.key(changes[position])].map { .permission($0) }
+                case .profile(let profile): names[profile.participant].map { .profile($0) }
+                default: nil
+                }
+            let change: DirectoryChange = item(at: position, replacing: kept)
             func report(_ field: String, because reason: String) {
                 errors.append(FileError(line: line, column: 1, field: field, reason: reason))
             }
@@ -252,6 +266,7 @@ package struct DirectoryFile: Sendable {
                 // The directory applies the changes in the order of the file. So a sponsor must come before the
                 // participants that it sponsors.
                 known[new.id] = new
+                debtorCurrencies.add(new)
             case .permission(let permission):
                 if known[permission.instructing] == nil { report("instructing", .unknownInstructing) }
                 if case .one(let debtor) = permission.debtors, known[debtor] == nil {
@@ -265,7 +280,7 @@ package struct DirectoryFile: Sendable {
                 }
                 // The ledger has only minor units. They must not mean another sum in the debtor's currency.
                 if let currency,
-                    let other = permission.debtors.currencies(among: known).subtracting([currency.number]).min()
+                    let other = debtorCurrencies[permission.debtors].subtracting([currency.number]).min()
                 {
                     report(
                         "currency",
