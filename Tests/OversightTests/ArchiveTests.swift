@@ -20,7 +20,7 @@ struct ArchiveTests {
     @Test(arguments: [("1.5.6", true), ("2.0.1", false), ("10.0.0", false)])
     func anErrorNamesAProgramThatIsTooOld(version: String, isTooOld: Bool) async throws {
         let folder = TemporaryDirectory()
-        let script = "#!/bin/sh\n[ $1 = -version ] && echo 'v\(version) (Name)' && exit\nexit 1\n"
+        let script = "#!/bin/sh\n[ $1 = -version ] && echo 'v\(version) (Name)' && exit\ncat; exit 1\n"
         try script.write(toFile: "\(folder.path)/text", atomically: false, encoding: .utf8)
         // A child of another test may inherit an open descriptor of a file that this process writes, and make it busy.
         let arguments = ["-m", "755", "\(folder.path)/text", "\(folder.path)/duckdb"]
