@@ -1,0 +1,1 @@
+"""The rows of scripts/measure/breadth.py, and what measures them."""
