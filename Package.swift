@@ -87,8 +87,8 @@ let sources: [Target] = [
         "Wire", "DequeModule", "Logging", "NIOCore", "NIOPosix"),
     library("Services/ArchiveRows", imports: "ClearingModel", "ClientCore", "Text", "Wire"),
     coldLibrary(
-        "Services/Oversight", imports: "ArchiveRows", "ClearingModel", "ClientCore", "CommandSupport", "Digests",
-        "Embedded", "Files", "Meters", "Reports", "SuanpanClient", "Text", "Wire", "NIOPosix", "Subprocess",
+        "Services/Oversight", imports: "ArchiveRows", "CPlatform", "ClearingModel", "ClientCore", "CommandSupport",
+        "Digests", "Embedded", "Files", "Meters", "Reports", "SuanpanClient", "Text", "Wire", "NIOPosix", "Subprocess",
         "SystemPackage"),
 
     // What an operator does to a cluster.

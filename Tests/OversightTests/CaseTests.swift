@@ -2,6 +2,7 @@ import Foundation
 import SuanpanArchiveRows
 import SuanpanClearingModel
 import SuanpanClientCore
+import SuanpanCommandSupport
 import SuanpanOversight
 import SuanpanWire
 import Testing
@@ -28,6 +29,15 @@ private final class Desk {
         try await writer.write(batch)
     }
 
+    /// Opens a case for each of the payers 100, 101 and so on.
+    func openCases(_ count: Int) async throws {
+        for payer in 100..<100 + UInt32(count) { transfers.pay(5, from: payer, to: 9) }
+        var batch = OutcomeBatch(cursor: .sample(count))
+        batch.append(transfers.lines)
+        try await writer.write(batch)
+        #expect(try await check("true").count == count)
+    }
+
     /// Exports payments of account 1 that were decided in the day's first second.
     func exportLate(_ amounts: [UInt64]) async throws {
         var lines: [PaymentNotification] = []
@@ -48,7 +58,7 @@ private final class Desk {
             """
         try sql.write(toFile: "\(folder)/rules/\(name).sql", atomically: true, encoding: .utf8)
         let (rule, archive) = (Rule(name: name, sql: sql), try Archive(folder: folder, scope: scope))
-        return try await archive.record([(rule, try await archive.run([rule])[0].get())]).map(\.number)
+        return try await archive.record([(rule, try await archive.run([rule])[0].get())], readUntil: nil).map(\.number)
     }
 }
 
@@ -103,6 +113,61 @@ struct CaseTests {
             try FileManager.default.removeItem(atPath: "\(folder)/rules/other.sql")
             _ = try await desk.check("amount = 5")
             #expect(try ranking() == ["mine 5 open", "mine 90 superseded", "other 2 superseded"])
+        }
+    }
+
+    @Test(arguments: [1, 2, 3, 50], [false, true])
+    func eachCaseIsFoundAndClosedAlone(count: Int, isIndented: Bool) async throws {
+        try await withArchiveFolder { folder in
+            let desk = try await Desk(folder)
+            try await desk.openCases(count)
+            let (archive, file) = (try desk.archive(), URL(filePath: "\(folder)/cases.json"))
+            let reason = #"},{"account":"0x1","isProvisional":true}]"#
+            _ = try archive.closeCase((count + 1) / 2, reason: reason, at: .zero)
+            let all = try JSONDecoder().decode([Case].self, from: Data(contentsOf: file))
+            if isIndented {
+                let encoder = JSONEncoder()
+                encoder.outputFormatting = .prettyPrinted
+                try encoder.encode(all).write(to: file)
+            }
+            #expect(try (1...count).map(archive.findCase) == all)
+            #expect(all.flatMap(\.closures).map(\.reason) == [reason])
+            for number in [.min, 0, count + 1, .max] { #expect(throws: Failure.self) { try archive.findCase(number) } }
+
+            try await desk.pay(7, from: 1)
+            #expect(try await desk.check("amount = 7", as: "new", scope: .written(since: .zero)) == [count + 1])
+            let after = try JSONDecoder().decode([Case].self, from: Data(contentsOf: file))
+            #expect(try after.dropLast() == all && after == desk.cases())
+        }
+    }
+
+    @Test func oneCaseIsReadWithoutTheOthers() async throws {
+        try await withArchiveFolder { folder in
+            let desk = try await Desk(folder)
+            try await desk.openCases(50)
+            let path = "\(folder)/cases.json"
+            let text = try String(contentsOfFile: path, encoding: .utf8)
+            try text.replacing(#""number":50,"#, with: "?").write(toFile: path, atomically: true, encoding: .utf8)
+            #expect(try desk.archive().findCase(1).number == 1)
+            #expect(throws: Failure.self) { try desk.cases() }
+            try text.dropLast(9).write(toFile: path, atomically: true, encoding: .utf8)
+            #expect(throws: Failure.self) { try desk.archive().closeCase(1, reason: "wages", at: .zero) }
+        }
+    }
+
+    @Test func mergedPartsAreNotOpenedAgain() async throws {
+        try await withArchiveFolder { folder in
+            let desk = try await Desk(folder)
+            for amount: UInt64 in 1...20 { try await desk.pay(amount, from: 1) }
+            try await desk.exportLate((1...30_000).map { $0 * 7_919 })
+            let sql = "FROM outcomes ORDER BY ALL"
+            let (expected, merged) = try await (desk.archive().csv(sql), desk.archive().mergingSmallParts())
+            let parts = merged.files(of: "outcomes").dropFirst().map { "\(folder)/\($0)" }
+            let small = try parts.filter { try Data(contentsOf: URL(filePath: $0)).count < 20_000 }
+            for part in small { try FileManager.default.removeItem(atPath: part) }
+            #expect(small.count == 20 && parts.count == 21)
+            #expect(try await merged.csv(sql) == expected)
+            await #expect(throws: Failure.self) { try await merged.csv("FROM read_csv('/proc/self/status')") }
         }
     }
 

@@ -71,6 +71,7 @@ struct OversightCheck: AsyncParsableCommand {
     }
 
     private func check(_ archive: Archive, with rules: [Rule]) async throws -> Check {
+        let archive: Archive = try await archive.mergingSmallParts()
         let extent = try await archive.extent()
         var check = Check(
             outcomes: extent.outcomes, provisional: extent.provisional, readUntil: extent.last,
@@ -86,7 +87,9 @@ struct OversightCheck: AsyncParsableCommand {
             case .failure(let error): check.rules.append(.init(rule: rule.name, error: "\(error)"))
             }
         }
-        if !found.isEmpty { check.newCases = try await archive.record(found).map(CaseSummary.init) }
+        if !found.isEmpty {
+            check.newCases = try await archive.record(found, readUntil: extent.last).map(CaseSummary.init)
+        }
         return check
     }
 

@@ -90,7 +90,7 @@ struct OversightScore: AsyncParsableCommand {
 
     func run() async throws {
         let labels = try readFile(key, input.read(key), Label.read)
-        let archive = try source.open()
+        let archive: Archive = try await source.open().mergingSmallParts()
         let rules = try chosen.rules(of: archive)
         let results = try await untilInterrupted { [replayed] in try await archive.run(rules, replayed: replayed) }
         var alerts: [String: [Alert]] = [:]

@@ -44,7 +44,7 @@ struct OversightReport: AsyncParsableCommand {
         let isTraced = !trace.isEmpty || bounds.caseNumber != nil
         let trace = isTraced ? try await bounds.trace(trace, in: Archive(folder: archive.folder, scope: .all)) : nil
         try FileStore.makeDirectory(out)
-        let report = try await Report(of: archive, day: day)
+        let report = try await Report(of: archive.mergingSmallParts(), day: day)
         for (name, csv) in report.csvFiles { try OutputFile.write(csv, to: "\(out)/\(name)") }
         let result = Result(
             page: "\(out)/report.html", completeUntil: report.completeUntil, gaps: report.gaps,

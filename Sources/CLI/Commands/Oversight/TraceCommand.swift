@@ -99,9 +99,10 @@ struct TraceOptions: ParsableArguments {
 
     func trace(_ ids: [PaymentID], in archive: Archive) async throws -> Trace {
         guard ids.isEmpty != (caseNumber == nil) else { throw Failure.usage("give either stolen payments or --case") }
+        let traced: Case? = try caseNumber.map(archive.findCase)
+        let archive: Archive = try await archive.mergingSmallParts()
         var stolen = ids.map(\.transaction)
-        if let caseNumber {
-            let one = try archive.findCase(caseNumber)
+        if let one = traced {
             stolen = try await archive.kept(of: one.origins)
             if one.isCutShort || stolen.count < one.origins.count {
                 Terminal.note("the trace lacks payments of the case: they are too many, or no longer in the archive")

@@ -40,6 +40,7 @@ package struct Archive: Sendable {
     /// DuckDB writes to temporary files what does not fit.
     package var memoryLimit = "1500MB"
     private var parts: [String] = []
+    private var merged: MergedParts?
     private let lostParts: [String]
     /// The outcomes of later windows are provisional.
     let checked: WindowID
@@ -95,10 +96,20 @@ package struct Archive: Sendable {
         return ["schema/\(view).parquet"] + paths
     }
 
-    /// Makes the views, if DuckDB runs in the folder. Then SQL reaches no file outside it, and cannot change a setting.
+    /// The same archive, for a caller with many queries: its small parts are read once, now.
+    package func mergingSmallParts() async throws -> Archive {
+        var copy: Archive = self
+        copy.merged = try await MergedParts(parts, in: ArchiveFolder(folder), with: duckDB)
+        return copy
+    }
+
+    /// Makes the views, if DuckDB runs in the folder. Then SQL reaches only the archive, and cannot change a setting.
     package var preamble: String {
-        let lists = (["outcomes", "lost"] + Self.tables).map {
-            "SET VARIABLE \($0) = [\(files(of: $0).map(DuckDB.literal).joined(separator: ", "))];\n"
+        let copies: [String] = merged.map { [$0.path] } ?? []
+        let lists: [String] = (["outcomes", "lost"] + Self.tables).map { view in
+            var paths: [String] = files(of: view)
+            if view == "outcomes", let merged { paths = copies + paths.filter { !merged.parts.contains($0) } }
+            return "SET VARIABLE \(view) = \(DuckDB.list(paths));\n"
         }
         let spill = FileManager.default.temporaryDirectory.path + "/suanpan-duckdb-\(UUID())"
         let views = Embedded.text("oversight/views/duckdb.sql") + Embedded.text("oversight/views/verified.sql")
@@ -109,6 +120,7 @@ package struct Archive: Sendable {
             SET memory_limit = \(DuckDB.literal(memoryLimit));
             SET temp_directory = \(DuckDB.literal(spill));
             SET allowed_directories = ['.'];
+            SET allowed_paths = \(DuckDB.list(copies));
             .safe_mode
 
             """
@@ -118,7 +130,8 @@ package struct Archive: Sendable {
     ///
     /// `HUGEINT`, `DECIMAL` and `UBIGINT` come as strings, so cast a sum to `BIGINT`. A list comes as an array.
     package func query<Row: Decodable>(_ sql: String, as type: Row.Type = Row.self) async throws -> [Row] {
-        let output = try await duckDB.run(preamble + sql, format: "-json")
+        var output: [UInt8] = []
+        try await run(sql, arguments: ["-json"]) { output += $0 }
         return output.isEmpty ? [] : try JSON.decode([Row].self, from: output)
     }
 
@@ -156,6 +169,7 @@ package struct Archive: Sendable {
     ///
     /// - Parameter arguments: DuckDB's flags for the format.
     package func run(_ sql: String, arguments: [String], receive: ([UInt8]) throws -> Void) async throws {
+        defer { withExtendedLifetime(merged) {} }
         try await duckDB.run(arguments, input: [Array((preamble + sql).utf8)], receive: receive)
     }
 }

@@ -93,7 +93,11 @@ struct ArchiveFolder: Sendable {
 
     /// Replaces a file atomically and durably.
     func store(_ value: some Encodable, as name: String) throws {
-        try write(JSON.bytes(value) + [UInt8(ascii: "\n")], to: "\(name).new")
+        try replace(name, with: JSON.bytes(value) + [UInt8(ascii: "\n")])
+    }
+
+    func replace(_ name: String, with bytes: [UInt8]) throws {
+        try write(bytes, to: "\(name).new")
         try publish([("\(name).new", name)])
     }
 
@@ -117,7 +121,7 @@ struct ArchiveFolder: Sendable {
     /// Closes the parts of the archive that every user can read, as release 0.1.0 has left them. The folder itself may
     /// be one that others use too. The Parquet files keep their modes, because a query hashes each changed file again.
     func makePrivate() {
-        for name in ["payments", "windows", "directory", "lost", "schema", "cases.json"] {
+        for name in ["payments", "windows", "directory", "lost", "schema", CaseFile.name] {
             FileStore.makePrivate(self[name])
         }
     }

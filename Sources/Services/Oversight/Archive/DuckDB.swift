@@ -48,6 +48,9 @@ package struct DuckDB: Sendable {
     /// A string literal of SQL.
     package static func literal(_ text: String) -> String { "'" + text.replacing("'", with: "''") + "'" }
 
+    /// A list of string literals.
+    static func list(_ texts: [String]) -> String { "[\(texts.map(literal).joined(separator: ", "))]" }
+
     /// Runs a script, and returns its output. The script may read and write any file.
     ///
     /// - Parameter format: DuckDB's flag for it, such as `-json` or `-csv`.

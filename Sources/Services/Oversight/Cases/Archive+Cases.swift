@@ -2,10 +2,13 @@ import Glibc
 import SuanpanClearingModel
 import SuanpanCommandSupport
 
-/// The file `cases.json`. No case is ever removed from it.
+/// The archive's cases. None is ever removed.
 extension Archive {
     /// All cases, in the order of their numbers; `nil` = the archive was never checked.
-    package func cases() throws -> [Case]? { try ArchiveFolder(folder).load([Case].self, from: "cases.json") }
+    package func cases() throws -> [Case]? {
+        let file: CaseFile = try CaseFile(in: ArchiveFolder(folder))
+        return file.exists ? try file.entries().map(\.value) : nil
+    }
 
     /// Says how far all rules have read. Without that, a short list of cases means nothing.
     package func lastFullCheck() throws -> String {
@@ -13,29 +16,31 @@ extension Archive {
             ?? "There was no full check of all rules yet."
     }
 
-    package func findCase(_ number: Int) throws -> Case {
-        let cases = try cases() ?? []
-        return cases[try cases.position(of: number)]
-    }
+    package func findCase(_ number: Int) throws -> Case { try CaseFile(in: ArchiveFolder(folder)).entry(number).value }
 
     package func closeCase(_ number: Int, reason: String, at time: WallTime) throws -> Case {
-        try changeCases { cases in
-            let index = try cases.position(of: number)
-            cases[index].close(reason: reason, at: time)
-            return cases[index]
+        try withLockedCases { file in
+            let entry: CaseFile.Entry = try file.entry(number)
+            var closed: Case = entry.value
+            closed.close(reason: reason, at: time)
+            try file.replace([entry], with: [closed])
+            return closed
         }
     }
 
     /// Adds the alerts of a check to their cases. Returns the cases that were not open before and are now, ranked.
-    package func record(_ found: [(rule: Rule, alerts: [Alert])]) async throws -> [Case] {
-        let stored = scope == .all ? try cases() ?? [] : []
-        let provisional = stored.flatMap(\.payments).filter(\.isProvisional).map(\.id)
+    ///
+    /// - Parameter readUntil: the time of the archive's last outcome.
+    package func record(_ found: [(rule: Rule, alerts: [Alert])], readUntil: WallTime?) async throws -> [Case] {
+        let provisional: [String] = try scope == .all ? CaseFile(in: ArchiveFolder(folder)).provisionalPayments() : []
         let evidence = try await evidence(Set(found.flatMap(\.alerts).flatMap(\.payments) + provisional))
         let present = Set(try rules().map(\.name))
         let digests = Dictionary(found.map { ($0.rule.name, $0.rule.digest) }) { first, _ in first }
-        let isFull = scope == .all && present.isSubset(of: digests.keys)
-        let readUntil = isFull ? try await extent().last : nil
-        return try changeCases(fullCheck: readUntil) { cases in
+        return try withLockedCases { file in
+            let accounts: Set<String>? = scope == .all ? nil : Set(found.flatMap(\.alerts).map(\.account))
+            let entries: [CaseFile.Entry] = try file.entries(of: accounts)
+            var cases: [Case] = entries.map(\.value)
+            var lastNumber: Int = try file.last(upTo: .max)?.value.number ?? 0
             let wereOpen = Set(cases.filter { $0.status == .open }.map(\.number))
             var indices: [String: Int] = [:]
             for (index, one) in cases.enumerated() {
@@ -48,9 +53,16 @@ extension Archive {
             for alert in found.flatMap(\.alerts) {
                 let key = "\(alert.rule) \(alert.participant) \(alert.account)"
                 let index = indices[key] ?? cases.count
-                if indices.updateValue(index, forKey: key) == nil { cases.append(Case(number: index + 1, for: alert)) }
+                if indices.updateValue(index, forKey: key) == nil {
+                    lastNumber += 1
+                    cases.append(Case(number: lastNumber, for: alert))
+                }
                 let payments = alert.payments.compactMap { evidence[$0] }
                 cases[index].add(alert, payments, ruleDigest: digests[alert.rule] ?? "")
+            }
+            try file.replace(entries, with: cases)
+            if let readUntil, scope == .all, present.isSubset(of: digests.keys) {
+                try ArchiveFolder(folder).store(readUntil, as: "full-check")
             }
             return cases.ranked.filter { $0.status == .open && !wereOpen.contains($0.number) }
         }
@@ -74,9 +86,7 @@ extension Archive {
     }
 
     /// Checks and people change the file at the same time, so they take turns.
-    private func changeCases<Value>(
-        fullCheck: WallTime? = nil, _ change: (inout [Case]) throws -> Value
-    ) throws -> Value {
+    private func withLockedCases<Value>(_ change: (CaseFile) throws -> Value) throws -> Value {
         let files = ArchiveFolder(folder)
         let lock = open(files["cases.lock"], O_RDWR | O_CREAT | O_CLOEXEC, 0o666)
         guard lock >= 0 else { throw files.failure("create", "cases.lock", errno) }
@@ -84,18 +94,6 @@ extension Archive {
         while flock(lock, LOCK_EX) != 0 {
             guard errno == EINTR else { throw files.failure("lock", "cases.lock", errno) }
         }
-        let stored = try cases()
-        var changed = stored ?? []
-        let value = try change(&changed)
-        if changed != stored { try files.store(changed, as: "cases.json") }
-        if let fullCheck { try files.store(fullCheck, as: "full-check") }
-        return value
-    }
-}
-
-extension [Case] {
-    fileprivate func position(of number: Int) throws -> Int {
-        if let index = firstIndex(where: { $0.number == number }) { return index }
-        throw Failure(.notFound, "there is no case \(number): see 'suanpan oversight case list'")
+        return try change(CaseFile(in: files))
     }
 }

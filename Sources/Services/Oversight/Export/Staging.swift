@@ -12,7 +12,7 @@ final class Staging: Sendable {
 
         """
     /// Tokens and digests do not repeat, so dictionaries for them would only cost time.
-    private static let format =
+    static let format: String =
         "FORMAT parquet, PARQUET_VERSION v2, COMPRESSION snappy, DICTIONARY_SIZE_LIMIT 2048, WRITE_BLOOM_FILTER false"
 
     private let folder: ArchiveFolder

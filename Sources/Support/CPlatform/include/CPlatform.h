@@ -55,6 +55,9 @@ int suanpan_lock_exclusively(int file);
 /// Raises the number of files and sockets that this process may open to its maximum. Returns that number.
 uint64_t suanpan_raise_descriptor_limit(void);
 
+/// glibc declares it only with _GNU_SOURCE.
+void *memmem(const void *bytes, size_t count, const void *wanted, size_t wanted_count);
+
 /// Names the calling thread. Only the first 15 characters are used.
 void suanpan_name_thread(const char *name);
 
