@@ -52,6 +52,8 @@ extension RealProcesses {
         let fourth = try cluster.run(pay(4, "--authorise-creditor"))
         #expect(fourth.json["outcome"] as? String == "permissionLimitExceeded", "\(fourth)")
         #expect(try cluster.run(pay(1, "--authorise") + ["--timeout", "200ms", "--currency", "CNY"]).code == 2)
+        // The reservations are not among the log's last records.
+        _ = try cluster.run("load", "--rate", "50000", "--batch", "2000", "--for", "2s", "--mix", "transfers")
         let listed = try cluster.mustRun(["participants", "reservations", "17"])
         #expect(listed.error.contains("3 payments reserved, CNY 156.00 in all"), "\(listed)")
         let cancelled = try cluster.mustRun(["participants", "reservations", "--cancel", "17", "--instructing", "1"])

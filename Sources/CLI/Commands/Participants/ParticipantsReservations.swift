@@ -66,10 +66,18 @@ struct ParticipantsReservations: AsyncParsableCommand {
         defer { reader.close() }
         let position = try await querying { try await reader.position(of: debtor) }
         guard position.status != nil else { throw Failure.unknownParticipant(debtor) }
-        let open = try await reader.pastPayments(
-            of: debtor, [.reservations, .debits], from: [position.shard], into: OpenReservations()
-        ) { $0.receive($1) }
-        return (open.collected.lines, position.currency)
+        func replay(since start: ReplayStart) async throws -> [PaymentNotification] {
+            try await reader.pastPayments(
+                of: debtor, [.reservations, .debits], from: [position.shard], since: start, into: OpenReservations()
+            ) { $0.receive($1) }.collected.lines.filter { $0.payment.amount > 0 }
+        }
+        // The position says whether the log's last records have them all. Under load, they end too fast for that.
+        let recent: [PaymentNotification] = try await replay(since: .lastRecords(1 << 16))
+        let found: Int128 = recent.filter { $0.decision.index <= position.applied.rawValue }
+            .reduce(0) { $0 + Int128($1.payment.amount) }
+        if found == position.reserved { return (recent, position.currency) }
+        // No reservation outlives the longest timeout by a minute.
+        return (try await replay(since: .last(.tenths(Limits.longestTimeout) + .seconds(60))), position.currency)
     }
 
     private func show(

@@ -46,7 +46,8 @@ struct StatementOptions: ParsableArguments {
         let precedesLoss = report.epoch == .zero ? false : try await client.precedesLoss(window)
         // A closed window has no payments behind the present ends of the logs.
         let past = try await client.pastPayments(
-            of: participant, [.debits, .credits], from: client.clearingShards, since: precedesLoss ? nil : window,
+            of: participant, [.debits, .credits], from: client.clearingShards,
+            since: precedesLoss ? .oldest : .window(window),
             into: StatementCollector(participant: participant, window: window),
             until: { !precedesLoss && $0.isComplete(row) }
         ) { collector, lines in collector.receive(lines) }
