@@ -21,9 +21,8 @@ extension Archive {
         var results: [Result<[Alert], RuleError>] = []
         for rule in rules {
             do {
-                try await validate(rule)
-                let sql =
-                    (replayed ? Self.replayedPayments : "") + Self.findings(of: rule.sql) + rule.alertQuery() + ";\n"
+                let views: String = try (replayed ? Self.replayedPayments : "") + Self.findings(of: rule)
+                let sql: String = views + rule.alertQuery() + ";\n"
                 results.append(.success(try [Alert](json: try await output(of: sql, rule: rule))))
             } catch let error as RuleError {
                 results.append(.failure(error))
@@ -33,15 +32,20 @@ extension Archive {
     }
 
     /// Throws a `RuleError` unless DuckDB reads the rule as one SELECT on the archive, with the columns of a rule.
-    func validate(_ rule: Rule) async throws {
+    func validate(_ rule: Rule) async throws { _ = try await output(of: Self.findings(of: rule), rule: rule) }
+
+    /// Statements that make the view `findings` of a valid rule. With an invalid one, they fail before it runs.
+    private static func findings(of rule: Rule) throws(RuleError) -> String {
         guard rule.name.wholeMatch(of: /[A-Za-z0-9_-]+/) != nil else {
             throw RuleError(reason: "rename the file: a rule's name has only letters, digits, '-' and '_'")
         }
-        let sql = Self.checked(rule.sql, "a rule") + "SELECT lower(column_name) AS name FROM (DESCRIBE findings);\n"
-        let names = try JSON.decode([[String: String]].self, from: try await output(of: sql, rule: rule))
-        if let missing = Rule.columns.first(where: { !names.contains(["name": $0]) }) {
-            throw RuleError(reason: "no column \(missing): a rule returns \(Rule.columns.joined(separator: ", "))")
-        }
+        return checked(rule.sql, "a rule") + """
+            CREATE TEMP TABLE missing_column AS
+            SELECT error('no column ' || arg_min(name, position) || ': a rule returns \(Rule.columns.joined(separator: ", "))')
+            FROM unnest(\(DuckDB.list(Rule.columns))) WITH ORDINALITY AS wanted(name, position)
+            WHERE name NOT IN (SELECT lower(column_name) FROM (DESCRIBE findings)) HAVING count(*) > 0;
+
+            """
     }
 
     /// Statements that run a person's query only if it is one SELECT that cannot change the archive.
