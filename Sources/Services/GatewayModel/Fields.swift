@@ -92,7 +92,7 @@ package struct Fields {
     }
 
     package mutating func require(_ names: String...) {
-        required += names
+        required = required.isEmpty ? names : required + names
         for name in names where !has(name) { refuse(name, "this field is required") }
     }
 

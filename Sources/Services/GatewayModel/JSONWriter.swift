@@ -37,6 +37,9 @@ package struct JSONWriter: ~Copyable {
         value.write(to: &self)
     }
 
+    /// The same for a payment. From another module, the generic method would look up its type for each event.
+    package mutating func field(_ name: StaticString, payment: PaymentView) { field(name, payment) }
+
     /// The same for a rare value that has only `Encodable`.
     package mutating func field(_ name: StaticString, encoding value: (some Encodable)?) {
         guard let value else { return }

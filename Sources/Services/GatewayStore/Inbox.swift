@@ -315,10 +315,14 @@ package final class Inbox: Sendable {
         async throws -> [PaymentNotification]
     {
         try await run { file in
+            // A window's events lie together. So the index gives only their range, which saves a seek for each.
+            let ofWindow: String =
+                "FROM events INDEXED BY windows WHERE participant = $1 AND window = $2 AND shard = $3 AND position > $4"
             let select = try file.database.statement(
                 """
-                SELECT line FROM events INDEXED BY windows WHERE participant = $1 AND window = $2
-                AND shard = $3 AND position > $4 ORDER BY position LIMIT 500
+                SELECT line FROM events WHERE participant = $1 AND +window = $2 AND shard = $3
+                AND position BETWEEN (SELECT min(position) \(ofWindow)) AND (SELECT max(position) \(ofWindow))
+                ORDER BY position LIMIT 500
                 """)
             var lines: [PaymentNotification] = []
             try select.bind(Int(participant.rawValue)).bind(Int(window.rawValue)).bind(Int(shard.rawValue))

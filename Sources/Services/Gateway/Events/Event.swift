@@ -90,7 +90,11 @@ package struct Event: Sendable, JSONWritable {
     package func write(to json: inout JSONWriter) {
         json.object { json in
             json.field("iso20022", iso20022.map(JSONTexts.init))
-            if let notice = NoticeView(payment) { json.field("notice", notice) } else { json.field("payment", payment) }
+            if let notice = NoticeView(payment) {
+                json.field("notice", notice)
+            } else {
+                json.field("payment", payment: payment)
+            }
             json.field("type", type.rawValue)
             json.field("was", was?.rawValue)
         }

@@ -24,8 +24,10 @@ final class Lookups: GatewayPart {
     }
 
     /// Adds their messages to the lines. A message that does not fit its record counts as missing.
-    func views(of lines: [PaymentNotification]) async throws -> [PaymentView] {
-        var found = try await messages(of: lines)
+    ///
+    /// - Parameter areOld: whether a search of the recent messages would be in vain.
+    func views(of lines: [PaymentNotification], areOld: Bool = false) async throws -> [PaymentView] {
+        var found = try await messages(of: lines, areOld: areOld)
         let purchases = lines.indices.compactMap { at in
             lines[at].payment.sourceLegID == nil
                 ? nil : found[at]?.value.destination?.merchantID.map { (at: at, shop: $0) }
@@ -39,13 +41,13 @@ final class Lookups: GatewayPart {
         return lines.indices.map { PaymentView(lines[$0].payment, lines[$0].decision, shared: found[$0]) }
     }
 
-    private func messages(of lines: [PaymentNotification]) async throws -> [SharedMessage?] {
+    private func messages(of lines: [PaymentNotification], areOld: Bool) async throws -> [SharedMessage?] {
         let providers = context.exchange?.participants ?? []
         var unread: [(position: Int, name: MessageKey)] = []
         var found = lines.enumerated().map { position, line -> SharedMessage? in
             guard let digest = line.payment.messageDigest else { return nil }
             let name = MessageKey(id: line.payment.sourceLegID(ifPaidBy: providers) ?? line.payment.id, digest: digest)
-            if let recent = recentMessages[name] {
+            if !areOld, let recent = recentMessages[name] {
                 return recent.checked(against: line.payment, key: key, providers: providers)
             }
             unread.append((position, name))

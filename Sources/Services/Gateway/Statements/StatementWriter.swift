@@ -42,7 +42,7 @@ actor StatementWriter {
         }
         part.reserveCapacity(minimumWritableBytes: lastBytes)
         defer { lastBytes = part.readableBytes }
-        for view in try await lookups.described(some, for: participant) {
+        for view in try await lookups.described(lookups.views(of: some, areOld: true), for: participant) {
             guard let event = Event(view, for: participant) else { continue }
             if !isFirst { part.writeString(format.separator) }
             format.writeEntry(event, &part)
