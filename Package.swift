@@ -44,7 +44,7 @@ let sources: [Target] = [
     coldLibrary("Support/Reports", imports: "Text"),
     library("Support/Embedded", imports: "CEmbedded", "Text", "Mustache"),
     coldLibrary("Support/Configuration", imports: "ClearingModel", "Text", "Yams"),
-    coldLibrary("Support/Faults", imports: "ClearingModel", "Configuration", "Text", "Yams"),
+    coldLibrary("Support/Faults", imports: "ClearingModel", "Text"),
     library("Support/CommandSupport", imports: "CPlatform", "Text"),
     coldLibrary("Support/Files", imports: "CPlatform", "CommandSupport", "Text", "SystemPackage"),
 
@@ -129,23 +129,41 @@ let sources: [Target] = [
         "Lab/SimulatedBanks", imports: "ClearingModel", "ClientCore", "CommandSupport", "SuanpanClient", "TestAccounts",
         "Text", "Wire", "Workload", "DequeModule", "NIOCore", "NIOPosix"),
     coldLibrary(
-        "Lab/Experiments", imports: "Admin", "Audit", "ClearingModel", "ClientCore", "CommandSupport", "Configuration",
-        "Digests", "Embedded", "FX", "Faults", "Files", "GatewayModel", "GatewayStore", "Growth", "HTTP", "Reports",
-        "SQL", "Settlement", "SuanpanClient", "Supervisor", "Text", "Wire", "Workload", "Workspace", "NIOCore",
+        "Lab/Scenarios", imports: "ClearingModel", "CommandSupport", "Configuration", "Embedded", "Faults", "Text",
+        "Yams"),
+    coldLibrary(
+        "Lab/Verdicts", imports: "Admin", "Audit", "ClearingModel", "Faults", "GatewayModel", "Reports", "Scenarios",
+        "Settlement", "Text", "Wire", "Workload", "Workspace"),
+    coldLibrary(
+        "Lab/Runner", imports: "Admin", "Audit", "ClearingModel", "ClientCore", "CommandSupport", "Configuration",
+        "Digests", "FX", "Faults", "Files", "GatewayModel", "GatewayStore", "Growth", "HTTP", "Reports", "Scenarios",
+        "SuanpanClient", "Supervisor", "Text", "Verdicts", "Wire", "Workload", "Workspace", "NIOCore",
         "ServiceLifecycle"),
     coldLibrary(
+        "Lab/Benchmarks", imports: "Admin", "ClearingModel", "CommandSupport", "Embedded", "Files", "HTTP", "Runner",
+        "Scenarios", "SuanpanClient", "Supervisor", "Text", "Verdicts", "Wire", "Workload", "Workspace",
+        "ServiceLifecycle"),
+    coldLibrary(
+        "Lab/Capacity", imports: "Admin", "ClearingModel", "CommandSupport", "Configuration", "Faults", "Files",
+        "GatewayStore", "Reports", "Runner", "SQL", "Scenarios", "Supervisor", "Text", "Verdicts", "Workload",
+        "Workspace", "ServiceLifecycle"),
+    coldLibrary(
+        "Lab/Experiments", imports: "Admin", "Benchmarks", "Capacity", "ClearingModel", "CommandSupport", "Faults",
+        "Files", "Reports", "Runner", "Scenarios", "SuanpanClient", "Supervisor", "Text", "Verdicts", "Workload",
+        "Workspace", "ServiceLifecycle"),
+    coldLibrary(
         "Lab/Console", imports: "Admin", "ClearingModel", "ClientCore", "CommandSupport", "Configuration", "Directory",
-        "Embedded", "Faults", "Files", "GatewayModel", "Growth", "HTTP", "Reports", "Settlement", "SuanpanClient",
-        "Supervisor", "Text", "Wire", "Workload", "Workspace", "NIOCore", "NIOHTTP1", "NIOPosix"),
+        "Embedded", "Faults", "Files", "GatewayModel", "Growth", "HTTP", "Reports", "Scenarios", "Settlement",
+        "SuanpanClient", "Supervisor", "Text", "Wire", "Workload", "Workspace", "NIOCore", "NIOHTTP1", "NIOPosix"),
 
     // The program.
     coldLibrary(
-        "CLI/Commands", imports: "Admin", "Audit", "Backup", "Cards", "ClearingModel", "ClientCore", "Codes",
-        "CommandSupport", "Configuration", "Console", "Directory", "Embedded", "Experiments", "FX", "Faults", "Files",
-        "GatewayModel", "GatewayProcess", "Growth", "HTTP", "ISO20022", "Meters", "Node", "Oversight", "Products",
-        "Reports", "SQL", "Service", "Settlement", "SimulatedBanks", "SuanpanClient", "Supervisor", "TLS",
-        "TestAccounts", "Text", "Wire", "Workload", "Workspace", "ArgumentParser", "Logging", "NIOCore", "NIOHTTP1",
-        "ServiceLifecycle", "UnixSignals"),
+        "CLI/Commands", imports: "Admin", "Audit", "Backup", "Benchmarks", "Capacity", "Cards", "ClearingModel",
+        "ClientCore", "Codes", "CommandSupport", "Configuration", "Console", "Directory", "Embedded", "Experiments",
+        "FX", "Faults", "Files", "GatewayModel", "GatewayProcess", "Growth", "HTTP", "ISO20022", "Meters", "Node",
+        "Oversight", "Products", "Reports", "Runner", "SQL", "Scenarios", "Service", "Settlement", "SimulatedBanks",
+        "SuanpanClient", "Supervisor", "TLS", "TestAccounts", "Text", "Verdicts", "Wire", "Workload", "Workspace",
+        "ArgumentParser", "Logging", "NIOCore", "NIOHTTP1", "ServiceLifecycle", "UnixSignals"),
     program("CLI/suanpan", imports: "Commands"),
 
     example("Bank"),
@@ -173,8 +191,8 @@ let tests: [Target] = [
         "Node", "SuanpanClient", "TLS", "TestKit", "Text", "ToolTestKit", "Wire", "NIOCore", "Yams"),
     test("CodesTests", imports: "ClearingModel", "Codes", "TestKit", "Text"),
     test(
-        "CommandsTests", imports: "Admin", "ClearingModel", "ClientCore", "CommandSupport", "Commands", "Experiments",
-        "Faults", "Settlement", "SuanpanClient", "Text", "Workload", "Workspace", "ArgumentParser"),
+        "CommandsTests", imports: "Admin", "Capacity", "ClearingModel", "ClientCore", "CommandSupport", "Commands",
+        "Settlement", "SuanpanClient", "Text", "Workload", "Workspace", "ArgumentParser"),
     test(
         "ConsoleTests", imports: "Admin", "ClearingModel", "ClientCore", "CommandSupport", "Configuration", "Console",
         "Embedded", "Faults", "GatewayModel", "HTTP", "Reports", "Settlement", "SuanpanClient", "Supervisor", "TestKit",
@@ -184,13 +202,12 @@ let tests: [Target] = [
         "EngineTests", imports: "Backup", "ClearingModel", "ClientCore", "Engine", "EngineTestKit", "FileFormats",
         "Growth", "Ledger", "LogStore", "LogTestKit", "Meters", "Raft", "TestKit", "Wire"),
     test(
-        "ExperimentsTests", imports: "Admin", "Audit", "ClearingModel", "CommandSupport", "Configuration",
-        "Experiments", "Faults", "Files", "Reports", "Settlement", "TestKit", "Text", "ToolTestKit", "Wire", "Workload",
-        "Workspace"),
+        "ExperimentsTests", imports: "Admin", "Audit", "Benchmarks", "Capacity", "ClearingModel", "CommandSupport",
+        "Configuration", "Experiments", "Faults", "Files", "Reports", "Runner", "Scenarios", "Settlement", "TestKit",
+        "Text", "ToolTestKit", "Verdicts", "Wire", "Workload", "Workspace"),
     test(
         "FXTests", imports: "ClearingModel", "ClientCore", "FX", "GatewayStore", "Ledger", "SQL", "TestKit", "Text",
         "Wire"),
-    test("FaultsTests", imports: "ClearingModel", "Configuration", "Faults"),
     test("GatewayModelTests", imports: "ClearingModel", "Codes", "Digests", "GatewayModel", "Text"),
     test(
         "GatewayStoreTests", imports: "ClearingModel", "ClientCore", "Digests", "GatewayStore", "SQL", "TestKit", "Wire"
@@ -222,6 +239,7 @@ let tests: [Target] = [
     test("ProductsTests", imports: "ClearingModel", "Codes", "Products"),
     test("RaftTests", isOptimised: true, resources: [.copy("Scripts")], imports: "ClearingModel", "Raft", "Wire"),
     test("SanitizerTests", isOptimised: true),
+    test("ScenariosTests", imports: "ClearingModel", "Configuration", "Faults", "Scenarios"),
     test(
         "SettlementTests", imports: "ClearingModel", "ClientCore", "ISO20022", "Ledger", "Settlement", "TestKit",
         "Text", "ToolTestKit", "Wire"),

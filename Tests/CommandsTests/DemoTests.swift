@@ -1,7 +1,5 @@
 import SuanpanClearingModel
 import SuanpanCommands
-import SuanpanExperiments
-import SuanpanFaults
 import SuanpanText
 import SuanpanWorkload
 import Testing

@@ -1,6 +1,6 @@
 import ArgumentParser
+import SuanpanCapacity
 import SuanpanCommands
-import SuanpanExperiments
 import Testing
 
 struct PlanFlagsTests {

@@ -2,7 +2,6 @@ import NIOCore
 import SuanpanClearingModel
 import SuanpanCommandSupport
 import SuanpanConsole
-import SuanpanFaults
 import SuanpanHTTP
 import Testing
 

@@ -72,7 +72,7 @@ struct LayerTests {
         ("LedgerTests", "LogStore"), ("ClientTests", "Ledger"), ("Workspace", "Ledger"), ("Admin", "Faults"),
         ("Gateway", "Ledger"),
         ("GatewayModel", "NIOCore"), ("ISO20022", "NIOCore"), ("SimulatedBanks", "Workspace"), ("Cards", "FX"),
-        ("Commands", "CEmbeddedFiles"),
+        ("Commands", "CEmbeddedFiles"), ("Faults", "Yams"), ("Verdicts", "Supervisor"),
     ])
     func noIndirectDependency(of name: String, on other: String) throws {
         var needed = try #require(targets.first { $0.name == name }).declared

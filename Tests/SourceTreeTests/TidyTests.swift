@@ -69,7 +69,8 @@ struct TidyTests {
     /// For a `UInt64`, the compiler chooses `Double(bitPattern:)`.
     @Test(
         arguments: sansIO + [
-            "Service", "Node", "Workspace", "Admin", "Supervisor", "Workload", "Experiments", "Console", "Commands",
+            "Service", "Node", "Workspace", "Admin", "Supervisor", "Workload", "Scenarios", "Verdicts", "Runner",
+            "Benchmarks", "Capacity", "Experiments", "Console", "Commands",
         ])
     func noNumberIsMappedWithDoubleInit(target: String) throws {
         for file in try SourceFile.all(of: target) {
@@ -83,7 +84,7 @@ struct TidyTests {
         expectImports(of: try SourceFile.all(of: "Audit")) { $0 == "ClearingModel" || !Self.core.contains($0) }
     }
 
-    @Test(arguments: ["ClientCore", "SuanpanClient", "SimulatedBanks", "Workload", "Console", "Experiments"])
+    @Test(arguments: ["ClientCore", "SuanpanClient", "SimulatedBanks", "Workload", "Console", "Runner"])
     func clientsUseNothingOfTheNode(target: String) throws {
         expectImports(of: try SourceFile.all(of: target)) { !["Raft", "LogStore", "Engine", "Node"].contains($0) }
     }

@@ -1,7 +1,6 @@
 import ArgumentParser
 import SuanpanCommandSupport
-import SuanpanExperiments
-import SuanpanFaults
+import SuanpanScenarios
 import SuanpanText
 
 /// Finds a command or an option that does not exist, and names the right one. The argument parser would call such a

@@ -57,12 +57,14 @@ package enum Fault: Codable, Hashable, Sendable {
 
     /// Two command lines for `/bin/sh`.
     package struct Command: Codable, Hashable, Sendable {
-        static let usualTimeout = 60.0
-
         package var run: String
         package var undo: String
         /// After so many seconds, either of them counts as hung, and is killed.
-        package var timeout = usualTimeout
+        package var timeout: Double
+
+        package init(run: String, undo: String, timeout: Double?) {
+            (self.run, self.undo, self.timeout) = (run, undo, timeout ?? 60)
+        }
     }
 
     /// Where a link fault has an effect.
@@ -116,8 +118,34 @@ package enum Fault: Codable, Hashable, Sendable {
             }
         }
 
+        /// What a report calls this kind of step where it names no target.
+        package var noun: String {
+            switch self {
+            case .kill, .pause, .partition, .restart, .wipe, .command: rawValue
+            case .powerOff: "power-off"
+            case .slow: "slow links"
+            case .reset: "connection resets"
+            case .disk: "disk fault"
+            case .clock: "wrong clock"
+            case .bank: "outage of a bank"
+            case .centralBank: "outage of the central bank"
+            case .gateway: "kill of a gateway"
+            case .pauseGateway: "pause of a gateway"
+            case .day: "change of the business day"
+            case .loseResponse: "lost responses"
+            case .delayResponse: "late responses"
+            case .repeatEvents: "repeated events"
+            case .refuseRequest: "refused requests"
+            case .addNode: "addition of nodes"
+            case .decommission: "decommissioning"
+            case .rebalance: "rebalancing of the replicas"
+            case .recover: "recovery"
+            case .upgrade: "upgrade of the cluster version"
+            }
+        }
+
         /// The key of a step with this fault. If `name` has a second word, the step's target says it.
-        var key: String { String(name.prefix { $0 != " " }) }
+        package var key: String { String(name.prefix { $0 != " " }) }
 
         /// What the fault breaks. Two faults of the same part and the same nodes contradict each other.
         package var part: Part {

@@ -1,7 +1,9 @@
+import SuanpanBenchmarks
 import SuanpanClearingModel
 import SuanpanCommandSupport
-import SuanpanExperiments
 import SuanpanFaults
+import SuanpanRunner
+import SuanpanScenarios
 import SuanpanWorkspace
 import Testing
 

@@ -1,5 +1,5 @@
-import SuanpanExperiments
 import SuanpanFiles
+import SuanpanRunner
 import SuanpanTestKit
 import Testing
 

@@ -1,6 +1,7 @@
 import SuanpanAudit
-import SuanpanExperiments
+import SuanpanBenchmarks
 import SuanpanTestKit
+import SuanpanVerdicts
 import SuanpanWorkload
 import SuanpanWorkspace
 import Testing

@@ -1,5 +1,5 @@
+import SuanpanCapacity
 import SuanpanClearingModel
-import SuanpanExperiments
 import Testing
 
 /// Rules that hold for every answer: real measurements get random questions.

@@ -1,5 +1,5 @@
+import SuanpanCapacity
 import SuanpanClearingModel
-import SuanpanExperiments
 import SuanpanWorkload
 
 /// A cluster whose true costs are known. Like real nodes, its nodes make fewer rounds when the cores are short.

@@ -1,4 +1,4 @@
-import SuanpanExperiments
+import SuanpanCapacity
 import Testing
 
 /// The advice at objectives that end the trials before a resource is full.

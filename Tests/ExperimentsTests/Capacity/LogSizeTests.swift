@@ -1,5 +1,5 @@
 import Foundation
-import SuanpanExperiments
+import SuanpanRunner
 import Testing
 
 /// The guides and the plan have one formula for the size of a node's log.

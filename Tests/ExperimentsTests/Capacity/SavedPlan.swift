@@ -1,4 +1,5 @@
 import Foundation
+import SuanpanCapacity
 import SuanpanExperiments
 import Testing
 

@@ -1,4 +1,4 @@
-import SuanpanExperiments
+import SuanpanCapacity
 import Testing
 
 struct SelfCheckTests {

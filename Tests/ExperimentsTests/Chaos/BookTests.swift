@@ -1,8 +1,8 @@
 import SuanpanAudit
 import SuanpanClearingModel
-import SuanpanExperiments
-import SuanpanFaults
+import SuanpanScenarios
 import SuanpanSettlement
+import SuanpanVerdicts
 import SuanpanWire
 import SuanpanWorkload
 import Testing

@@ -1,5 +1,5 @@
-import SuanpanExperiments
 import SuanpanFaults
+import SuanpanScenarios
 import SuanpanWorkload
 import SuanpanWorkspace
 import Testing

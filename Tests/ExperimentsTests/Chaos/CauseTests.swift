@@ -1,8 +1,9 @@
 import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanConfiguration
-import SuanpanExperiments
 import SuanpanFaults
+import SuanpanRunner
+import SuanpanVerdicts
 import SuanpanWire
 import SuanpanWorkload
 import Testing

@@ -1,6 +1,6 @@
 import SuanpanAudit
-import SuanpanExperiments
-import SuanpanFaults
+import SuanpanScenarios
+import SuanpanVerdicts
 import Testing
 
 @Suite("The verdict on a step with the user's commands")

@@ -1,8 +1,9 @@
 import Foundation
 import SuanpanExperiments
-import SuanpanFaults
+import SuanpanScenarios
 import SuanpanTestKit
 import SuanpanText
+import SuanpanVerdicts
 import Testing
 
 struct ComparisonPageTests {

@@ -1,6 +1,6 @@
 import SuanpanClearingModel
-import SuanpanExperiments
-import SuanpanFaults
+import SuanpanScenarios
+import SuanpanVerdicts
 import SuanpanWorkload
 import Testing
 

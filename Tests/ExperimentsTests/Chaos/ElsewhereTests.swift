@@ -2,8 +2,8 @@ import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanCommandSupport
 import SuanpanConfiguration
-import SuanpanExperiments
-import SuanpanFaults
+import SuanpanScenarios
+import SuanpanVerdicts
 import SuanpanWire
 import Testing
 

@@ -1,6 +1,5 @@
 import SuanpanClearingModel
-import SuanpanExperiments
-import SuanpanFaults
+import SuanpanVerdicts
 import Testing
 
 /// The definitions of docs/reference/measurements.md, with figures at their edges.

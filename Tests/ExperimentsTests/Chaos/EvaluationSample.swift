@@ -1,8 +1,9 @@
 import SuanpanAudit
 import SuanpanClearingModel
-import SuanpanExperiments
 import SuanpanFaults
+import SuanpanScenarios
 import SuanpanToolTestKit
+import SuanpanVerdicts
 import SuanpanWorkload
 
 /// Runs to evaluate. In each tenth of a second 2,000 payments are due, and all are quick. Tests change the rest.

@@ -1,5 +1,5 @@
-import SuanpanExperiments
 import SuanpanFaults
+import SuanpanVerdicts
 import Testing
 
 @Suite("The summary of many runs")

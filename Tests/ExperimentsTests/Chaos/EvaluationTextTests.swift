@@ -1,5 +1,5 @@
-import SuanpanExperiments
-import SuanpanFaults
+import SuanpanScenarios
+import SuanpanVerdicts
 import Testing
 
 @Suite("How an evaluation is written")

@@ -1,7 +1,8 @@
 import SuanpanAudit
 import SuanpanClearingModel
-import SuanpanExperiments
 import SuanpanFaults
+import SuanpanScenarios
+import SuanpanVerdicts
 import Testing
 
 @Suite("The verdict on a run")
@@ -31,7 +32,7 @@ struct EvaluationVerdictTests {
     }
 
     @Test func withoutABackupOnlyQueriesCheckAClusterElsewhere() {
-        func queried(_ change: (inout SuanpanExperiments.Confirmation) -> Void) -> Evaluation {
+        func queried(_ change: (inout SuanpanVerdicts.Confirmation) -> Void) -> Evaluation {
             var confirmation = Confirmation()
             change(&confirmation)
             return evaluated { ($0.audit, $0.confirmation, $0.load.accepted) = (nil, confirmation, 10) }

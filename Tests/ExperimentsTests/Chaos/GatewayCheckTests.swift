@@ -1,7 +1,7 @@
 import SuanpanClearingModel
-import SuanpanExperiments
-import SuanpanFaults
+import SuanpanScenarios
 import SuanpanText
+import SuanpanVerdicts
 import Testing
 
 /// Each way in which a gateway could lose or double money must fail the run.

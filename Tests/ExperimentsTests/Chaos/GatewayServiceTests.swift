@@ -1,6 +1,7 @@
-import SuanpanExperiments
 import SuanpanFaults
+import SuanpanScenarios
 import SuanpanText
+import SuanpanVerdicts
 import SuanpanWorkload
 import Testing
 

@@ -1,5 +1,6 @@
-import SuanpanExperiments
-import SuanpanFaults
+import SuanpanRunner
+import SuanpanScenarios
+import SuanpanVerdicts
 import Testing
 
 /// What a run makes of the steps that add, decommission and rebalance nodes.

@@ -1,5 +1,6 @@
+import SuanpanBenchmarks
 import SuanpanExperiments
-import SuanpanFaults
+import SuanpanScenarios
 import Testing
 
 struct MeasuredLimitTests {

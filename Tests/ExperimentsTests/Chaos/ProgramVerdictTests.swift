@@ -1,7 +1,8 @@
 import SuanpanClearingModel
-import SuanpanExperiments
 import SuanpanFaults
+import SuanpanRunner
 import SuanpanToolTestKit
+import SuanpanVerdicts
 import Testing
 
 /// Each test begins with a correct payer and bank, and a fault from 5 s to 7.5 s. The program stops at 60 s.

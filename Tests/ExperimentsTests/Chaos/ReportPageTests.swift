@@ -1,6 +1,6 @@
 import Foundation
-import SuanpanExperiments
 import SuanpanTestKit
+import SuanpanVerdicts
 import Testing
 
 struct ReportPageTests {

@@ -1,7 +1,8 @@
 import SuanpanAudit
 import SuanpanClearingModel
-import SuanpanExperiments
 import SuanpanFaults
+import SuanpanScenarios
+import SuanpanVerdicts
 import SuanpanWorkload
 
 /// The record of a run that never happened. Its numbers look like those of a real one.

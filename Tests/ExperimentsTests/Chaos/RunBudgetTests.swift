@@ -1,7 +1,7 @@
 import SuanpanClearingModel
 import SuanpanCommandSupport
-import SuanpanExperiments
-import SuanpanFaults
+import SuanpanRunner
+import SuanpanScenarios
 import Testing
 
 struct RunBudgetTests {

@@ -1,6 +1,6 @@
 import SuanpanClearingModel
-import SuanpanExperiments
 import SuanpanFaults
+import SuanpanVerdicts
 import Testing
 
 /// Which nodes a fault means, and what a run notes about them.

@@ -1,5 +1,6 @@
-import SuanpanExperiments
 import SuanpanFaults
+import SuanpanRunner
+import SuanpanScenarios
 import Testing
 
 /// When the steps of a scenario begin and end.

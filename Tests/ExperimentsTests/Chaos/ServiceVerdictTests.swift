@@ -1,6 +1,7 @@
+import SuanpanBenchmarks
 import SuanpanClearingModel
 import SuanpanExperiments
-import SuanpanFaults
+import SuanpanVerdicts
 import SuanpanWire
 import SuanpanWorkload
 import SuanpanWorkspace

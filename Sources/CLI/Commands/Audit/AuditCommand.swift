@@ -3,7 +3,6 @@ import Glibc
 import SuanpanAudit
 import SuanpanClearingModel
 import SuanpanCommandSupport
-import SuanpanExperiments
 
 struct AuditCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

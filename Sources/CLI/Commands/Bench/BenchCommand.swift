@@ -2,12 +2,14 @@ import ArgumentParser
 import Glibc
 import ServiceLifecycle
 import SuanpanAdmin
+import SuanpanBenchmarks
 import SuanpanClearingModel
 import SuanpanCommandSupport
 import SuanpanConfiguration
 import SuanpanExperiments
-import SuanpanFaults
 import SuanpanFiles
+import SuanpanRunner
+import SuanpanScenarios
 import SuanpanText
 
 struct BenchCommand: AsyncParsableCommand {

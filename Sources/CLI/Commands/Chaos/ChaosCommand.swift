@@ -3,10 +3,11 @@ import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanCommandSupport
-import SuanpanExperiments
 import SuanpanFaults
+import SuanpanScenarios
 import SuanpanSupervisor
 import SuanpanText
+import SuanpanVerdicts
 import SuanpanWorkspace
 
 /// `suanpan chaos …`: injects faults under load, and evaluates whether the cluster kept its guarantees.

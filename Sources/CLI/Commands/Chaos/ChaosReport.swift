@@ -3,6 +3,7 @@ import SuanpanCommandSupport
 import SuanpanExperiments
 import SuanpanFiles
 import SuanpanText
+import SuanpanVerdicts
 
 /// Evaluates earlier measurements again, without a cluster.
 struct ChaosReport: ParsableCommand {

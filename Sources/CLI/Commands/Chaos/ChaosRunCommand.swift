@@ -3,9 +3,11 @@ import ServiceLifecycle
 import SuanpanCommandSupport
 import SuanpanConfiguration
 import SuanpanExperiments
-import SuanpanFaults
 import SuanpanFiles
+import SuanpanRunner
+import SuanpanScenarios
 import SuanpanSupervisor
+import SuanpanVerdicts
 
 struct ChaosRunCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,8 +1,8 @@
 import ArgumentParser
 import Glibc
 import SuanpanCommandSupport
-import SuanpanExperiments
 import SuanpanFiles
+import SuanpanVerdicts
 
 /// Where the evaluation of a run goes.
 struct EvaluationOutput: ParsableArguments {

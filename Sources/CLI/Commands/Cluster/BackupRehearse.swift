@@ -6,7 +6,6 @@ import SuanpanClearingModel
 import SuanpanClient
 import SuanpanCommandSupport
 import SuanpanConfiguration
-import SuanpanExperiments
 import SuanpanFiles
 import SuanpanGrowth
 import SuanpanSupervisor

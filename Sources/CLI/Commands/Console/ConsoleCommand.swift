@@ -4,7 +4,6 @@ import SuanpanAdmin
 import SuanpanCommandSupport
 import SuanpanConfiguration
 import SuanpanConsole
-import SuanpanExperiments
 import SuanpanSupervisor
 import SuanpanWorkspace
 

@@ -3,10 +3,10 @@ import Foundation
 import SuanpanAudit
 import SuanpanClearingModel
 import SuanpanCommandSupport
-import SuanpanExperiments
-import SuanpanFaults
 import SuanpanReports
+import SuanpanRunner
 import SuanpanText
+import SuanpanVerdicts
 import SuanpanWorkload
 import SuanpanWorkspace
 

@@ -1,8 +1,8 @@
 import ArgumentParser
 import ServiceLifecycle
 import SuanpanCommandSupport
-import SuanpanExperiments
 import SuanpanFiles
+import SuanpanRunner
 import SuanpanText
 import SuanpanWorkspace
 

@@ -1,8 +1,8 @@
 import SuanpanAudit
 import SuanpanClearingModel
-import SuanpanExperiments
 import SuanpanReports
 import SuanpanText
+import SuanpanVerdicts
 import SuanpanWorkload
 
 /// What the steps of the demo have measured, as lines of at most 67 columns.

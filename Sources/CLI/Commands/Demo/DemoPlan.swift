@@ -1,5 +1,4 @@
-import SuanpanExperiments
-import SuanpanFaults
+import SuanpanScenarios
 import SuanpanWorkload
 
 /// The demo's loads: the files of `cluster/scenarios/demo`, scaled to a peak and its duration.

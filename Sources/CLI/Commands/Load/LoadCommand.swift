@@ -4,8 +4,8 @@ import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanCommandSupport
-import SuanpanExperiments
 import SuanpanFaults
+import SuanpanScenarios
 import SuanpanSimulatedBanks
 import SuanpanSupervisor
 import SuanpanTestAccounts

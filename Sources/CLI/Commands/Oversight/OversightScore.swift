@@ -3,7 +3,6 @@ import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanCommandSupport
-import SuanpanExperiments
 import SuanpanOversight
 import SuanpanSupervisor
 import SuanpanText

@@ -1,11 +1,14 @@
 import ArgumentParser
+import SuanpanCapacity
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanCommandSupport
 import SuanpanExperiments
 import SuanpanFaults
+import SuanpanRunner
 import SuanpanSupervisor
 import SuanpanText
+import SuanpanVerdicts
 import SuanpanWorkload
 import SuanpanWorkspace
 

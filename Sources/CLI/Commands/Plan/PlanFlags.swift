@@ -1,7 +1,7 @@
 import ArgumentParser
+import SuanpanCapacity
 import SuanpanClearingModel
 import SuanpanCommandSupport
-import SuanpanExperiments
 import SuanpanText
 
 /// The requirements of a plan. `nil` = the flag was not given.

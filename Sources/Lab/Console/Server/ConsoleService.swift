@@ -7,6 +7,7 @@ import SuanpanFaults
 import SuanpanGatewayModel
 import SuanpanHTTP
 import SuanpanReports
+import SuanpanScenarios
 import SuanpanText
 import SuanpanWorkload
 

@@ -1,0 +1,69 @@
+import SuanpanAdmin
+import SuanpanClearingModel
+import SuanpanSupervisor
+import SuanpanVerdicts
+
+/// Measures what the processes of a testbed, this process and the whole machine use.
+struct RunMeter {
+    private let testbed: Testbed
+    /// The first and the newest reading of each process. A node that starts again is another process.
+    private var readings: [(name: String, pid: Int32, first: ProcessUse, last: ProcessUse)] = []
+    private var own = ProcessUse()
+    private var host = HostReading()
+    private var throttledSeconds = 0.0
+
+    init(_ testbed: Testbed) {
+        self.testbed = testbed
+    }
+
+    mutating func begin() async throws {
+        own = .own
+        host = HostReading()
+        await read(try await testbed.supervisor.children())
+        for position in readings.indices { readings[position].first = readings[position].last }
+        throttledSeconds = try await throttledSoFar()
+    }
+
+    mutating func read(_ children: [ChildStatus]) async {
+        let awake = children.filter { $0.isRunning && !$0.isPaused }.compactMap(\.node)
+        let nodes = try? Nodes(of: testbed.workspace)
+        let pages = await nodes?.metrics(of: testbed.isElsewhere ? nil : awake) ?? [:]
+        if testbed.isElsewhere { for (node, page) in pages { read(node, ProcessUse(metrics: page)) } }
+        for child in children where child.isRunning {
+            guard var use = ProcessUse.of(child.pid) else { continue }
+            let earlier = readings.firstIndex { $0.pid == child.pid }
+            // Without its metrics, a node keeps the counters that it had.
+            if let earlier { use.takeMetrics(from: readings[earlier].last) }
+            if let page = child.node.flatMap({ pages[$0] }) { use.takeMetrics(from: ProcessUse(metrics: page)) }
+            if let earlier {
+                readings[earlier].last = use
+            } else {
+                readings.append((child.name, child.pid, ProcessUse(), use))
+            }
+        }
+    }
+
+    /// Notes the resource use of a node on another machine. Counters that have fallen mean that it has restarted.
+    private mutating func read(_ node: NodeID, _ use: ProcessUse) {
+        let name = Child.node(node).name
+        guard let earlier = readings.lastIndex(where: { $0.name == name }),
+            readings[earlier].last.cpu.total <= use.cpu.total
+        else { return readings.append((name, 0, ProcessUse(), use)) }
+        readings[earlier].last = use
+    }
+
+    mutating func end(into record: inout RunRecord) async throws {
+        record.host = HostReading().time(since: host)
+        var used = ["load": ProcessUse.own - own]
+        await read(try await testbed.supervisor.children())
+        for one in readings { used[one.name] = (used[one.name] ?? ProcessUse()) + (one.last - one.first) }
+        record.processes = used
+        // A node that has left takes its part with it.
+        record.throttledSeconds = max(0, try await throttledSoFar() - throttledSeconds)
+    }
+
+    /// A survey is enough. The whole status would also decode the central bank's books, within the measured time.
+    private func throttledSoFar() async throws -> Double {
+        try await testbed.workspace.survey().cpuLimit?.throttledSeconds ?? 0
+    }
+}
