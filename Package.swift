@@ -136,7 +136,7 @@ let sources: [Target] = [
         "Settlement", "Text", "Wire", "Workload", "Workspace"),
     coldLibrary(
         "Lab/Runner", imports: "Admin", "Audit", "ClearingModel", "ClientCore", "CommandSupport", "Configuration",
-        "Digests", "FX", "Faults", "Files", "GatewayModel", "GatewayStore", "Growth", "HTTP", "Reports", "Scenarios",
+        "Digests", "FX", "Faults", "Files", "GatewayModel", "GatewayStore", "HTTP", "Reports", "Scenarios",
         "SuanpanClient", "Supervisor", "Text", "Verdicts", "Wire", "Workload", "Workspace", "NIOCore",
         "ServiceLifecycle"),
     coldLibrary(
@@ -203,8 +203,8 @@ let tests: [Target] = [
         "Growth", "Ledger", "LogStore", "LogTestKit", "Meters", "Raft", "TestKit", "Wire"),
     test(
         "ExperimentsTests", imports: "Admin", "Audit", "Benchmarks", "Capacity", "ClearingModel", "CommandSupport",
-        "Configuration", "Experiments", "Faults", "Files", "Reports", "Runner", "Scenarios", "Settlement", "TestKit",
-        "Text", "ToolTestKit", "Verdicts", "Wire", "Workload", "Workspace"),
+        "Configuration", "Experiments", "Faults", "Files", "Reports", "Runner", "Scenarios", "Settlement", "Supervisor",
+        "TestKit", "Text", "ToolTestKit", "Verdicts", "Wire", "Workload", "Workspace", "ServiceLifecycleTestKit"),
     test(
         "FXTests", imports: "ClearingModel", "ClientCore", "FX", "GatewayStore", "Ledger", "SQL", "TestKit", "Text",
         "Wire"),
@@ -361,6 +361,7 @@ func dependency(_ name: String) -> Target.Dependency {
         "DequeModule": "swift-collections", "Histogram": "hdrhistogram-swift", "Logging": "swift-log",
         "Mustache": "swift-mustache", "NIOCore": "swift-nio", "NIOEmbedded": "swift-nio", "NIOHTTP1": "swift-nio",
         "NIOPosix": "swift-nio", "ServiceLifecycle": "swift-service-lifecycle", "Subprocess": "swift-subprocess",
+        "ServiceLifecycleTestKit": "swift-service-lifecycle",
         "SystemPackage": "swift-system", "UnixSignals": "swift-service-lifecycle", "Yams": "Yams",
     ]
     return packages[name].map { .product(name: name, package: $0) } ?? .target(name: module(name))

@@ -71,7 +71,7 @@ package struct Benchmark: Sendable {
         {
             log("  \(warning)")
         }
-        let testbed = try await Testbed.start(for: scenario, in: workspace)
+        let testbed = try await OwnCluster.start(for: scenario, in: workspace)
         do {
             let run =
                 scenario.comparesCapacity
@@ -91,7 +91,7 @@ package struct Benchmark: Sendable {
 
     /// Measures the maximum throughput before the steps and after them. The steps run under a light load, or the data
     /// would grow as fast as it is copied. The result describes the last load, and its audit replays all three loads.
-    private func compareCapacity(_ scenario: Scenario, on testbed: Testbed) async throws -> RunRecord {
+    private func compareCapacity(_ scenario: Scenario, on testbed: OwnCluster) async throws -> RunRecord {
         var full = scenario
         var light = scenario
         full.steps = []
@@ -117,9 +117,9 @@ package struct Benchmark: Sendable {
     }
 
     /// - Parameter isLast: whether the cluster stops afterwards, and is audited.
-    private func measure(_ scenario: Scenario, on testbed: Testbed, isLast: Bool = true) async throws -> RunRecord {
+    private func measure(_ scenario: Scenario, on testbed: OwnCluster, isLast: Bool = true) async throws -> RunRecord {
         var experiment = Experiment(scenario, on: testbed)
-        experiment.journal = isLast ? testbed.journal : nil
+        experiment.journal = isLast ? testbed.workspace.runJournal : nil
         experiment.stopsTestbed = isLast
         // A subscriber must miss nothing when its replica moves.
         experiment.checksBooks = scenario.changesNodes && scenario.subscribers != nil

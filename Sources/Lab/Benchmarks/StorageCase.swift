@@ -37,7 +37,7 @@ extension Benchmark {
         scenario.cluster!.nodes = 1
         scenario.cluster!.shards = 1
         scenario.cluster!.replicas = 1
-        let testbed = try await Testbed.start(
+        let testbed = try await OwnCluster.start(
             for: scenario, in: workspace(of: storage.name), allowFaults: true, program: storage.program)
         let conditions = ["commit": storage.program ?? commit, "machine": Host.machine]
         let run = StorageRun(storage, on: testbed, StorageRecord(name: storage.name, conditions: conditions), log: log)

@@ -18,7 +18,7 @@ struct StorageNode {
     private static let id = NodeID(1)
     private static let patience = Duration.seconds(120)
 
-    let testbed: Testbed
+    let testbed: OwnCluster
     let sender: ParticipantID
     let discardsLog: Bool
 
@@ -55,7 +55,7 @@ struct StorageNode {
     /// Closes the day while the node runs, and has loaded what it needs for an open day.
     func close(_ day: BusinessDay) async throws {
         let version = try await workspace.admin.change([.calendar(CalendarOverrides(heldFrom: day))])
-        try await require("the held day") { try await testbed.status().groups(behind: version).isEmpty }
+        try await require("the held day") { try await testbed.supervisor.status().groups(behind: version).isEmpty }
         try await begin(day.next)
         try await awaitQuiet()
         try await workspace.admin.change([.calendar(CalendarOverrides())])
@@ -83,7 +83,7 @@ struct StorageNode {
     private func require(_ what: String, _ isMet: () async throws -> Bool) async throws {
         if try await waitUntil(every: .milliseconds(10), for: Self.patience, isMet) { return }
         throw Failure.timeout(
-            waitingFor: what, Self.patience, state: try await testbed.status().health.text(in: workspace))
+            waitingFor: what, Self.patience, state: try await testbed.supervisor.status().health.text(in: workspace))
     }
 
     // MARK: - Figures

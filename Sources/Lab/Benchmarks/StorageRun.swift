@@ -20,13 +20,14 @@ actor StorageRun {
     /// The payments with lower numbers are accepted.
     private var stored = 0
 
-    init(_ storage: StorageCase, on testbed: Testbed, _ record: StorageRecord, log: @escaping Testbed.Log) {
+    init(_ storage: StorageCase, on testbed: OwnCluster, _ record: StorageRecord, log: @escaping Testbed.Log) {
         self.storage = storage
         self.record = record
         self.log = log
         day = testbed.topology.calendar.day(at: Clocks.wall()).next
         payments = NumberedPayments(
-            .generate(count: Testbed.participants), day: day, ascending: storage.payments / 100..<storage.payments + 1)
+            .generate(count: OwnCluster.participants), day: day,
+            ascending: storage.payments / 100..<storage.payments + 1)
         node = StorageNode(testbed: testbed, sender: payments.institution, discardsLog: storage.discardsLog)
     }
 

@@ -31,7 +31,7 @@ package struct GatewayCost: Codable, Hashable, Sendable {
         var scenario = Scenario(name: "gateway")
         scenario.cluster = cluster
         scenario.load.authorise = .never
-        let testbed = try await Testbed.start(for: scenario, in: workspace, gateways: 1)
+        let testbed = try await OwnCluster.start(for: scenario, in: workspace, gateways: 1)
         let load = GatewayLoad(workspace, expectsPauses: false)
         let result: Result<GatewayCost, any Error>
         do {
@@ -44,7 +44,7 @@ package struct GatewayCost: Codable, Hashable, Sendable {
         return try result.get()
     }
 
-    private static func measure(_ load: GatewayLoad, on testbed: Testbed, _ seconds: Double) async throws -> Self {
+    private static func measure(_ load: GatewayLoad, on testbed: OwnCluster, _ seconds: Double) async throws -> Self {
         try await load.connect()
         let name = Child.gateway(1).name
         let process = try await testbed.supervisor.children().first { $0.name == name }?.pid

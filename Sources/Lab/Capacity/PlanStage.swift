@@ -18,7 +18,7 @@ package final class PlanStage: TrialCluster {
     private let log: Testbed.Log
     /// The cluster and the load of every trial. It has no banks, because the stage's banks serve all trials.
     private var scenario = Scenario(name: "trial")
-    private var testbed: Testbed
+    private var testbed: any Testbed
     private var loss = Trial.Loss.nothing
     private var lostNodes: [NodeID] = []
     /// The simulated banks that ran in a cluster that does not belong to the plan.
@@ -65,8 +65,8 @@ package final class PlanStage: TrialCluster {
         }
         let stage = try await PlanStage(for: record, in: workspace, log: log)
         var record = record
-        record.isElsewhere = stage.testbed.isElsewhere
-        record.conditions["machine"] = record.isElsewhere ? Host.elsewhere : Host.machine
+        record.isElsewhere = stage.testbed.isRemote
+        record.conditions["machine"] = stage.testbed.conditions["machine"]
         (record.latency, record.cpus) = (stage.latency, stage.cpus)
         let run = PlanRun(record, on: stage, budget: budget, log: log)
         var failure: (any Error)?
@@ -91,12 +91,12 @@ package final class PlanStage: TrialCluster {
             // The user learns of a share that cannot be sent before anything has changed in the cluster.
             var load = try await workspace.loadConfiguration(plan: .maximum(seconds: 1))
             try scenario.load.configure(&load)
-            testbed = try await Testbed.attach(to: workspace, log: log)
+            testbed = try await AttachedCluster.attach(to: workspace, log: log)
             let children = try await testbed.supervisor.children()
             earlierBanks = children.first { $0.isRunning && $0.name == Child.banks().name }?.child
-            let status = try await testbed.status()
+            let status = try await testbed.supervisor.status()
             let simulated = testbed.topology.withUsedDistances.distances.map { Double($0.milliseconds) }.max()
-            latency = testbed.isElsewhere ? status.latencyBetweenCities : simulated
+            latency = testbed.isRemote ? status.latencyBetweenCities : simulated
             cpus = status.cpuLimit?.cpus
             return
         }
@@ -109,7 +109,7 @@ package final class PlanStage: TrialCluster {
         cluster.cpus = record.cpus
         scenario.cluster = cluster
         log("making a cluster of \(cluster.nodes) nodes in \(workspace.root)")
-        testbed = try await Testbed.start(for: scenario, in: workspace)
+        testbed = try await OwnCluster.start(for: scenario, in: workspace)
     }
 
     private var needsBanks: Bool { scenario.load.mix == .clearing }
@@ -126,8 +126,8 @@ package final class PlanStage: TrialCluster {
     /// Removes a cluster that belongs to the plan. Another one gets its nodes and its banks back.
     private func end(keepsFiles: Bool) async {
         if keepsFiles { await testbed.close() } else { await testbed.remove() }
-        if keepsFiles, testbed.isOwn { log("the cluster's files and logs stay in \(workspace.root)") }
-        guard !testbed.isOwn, needsBanks else { return }
+        if keepsFiles, testbed.isDisposable { log("the cluster's files and logs stay in \(workspace.root)") }
+        guard !testbed.isDisposable, needsBanks else { return }
         // This has a task of its own, because the caller's may be cancelled.
         let restoring = Task { [supervisor = testbed.supervisor, earlierBanks] in
             guard let earlierBanks else { return try await supervisor.stop(Child.banks().name) }
@@ -168,7 +168,7 @@ package final class PlanStage: TrialCluster {
             }
         }
         let run = try await run(experiment)
-        let alive = try await testbed.status().shards.map { shard in
+        let alive = try await testbed.supervisor.status().shards.map { shard in
             let nodes = shard.replicas.filter { !lostNodes.contains($0) }
             return nodes.filter { $0 == shard.leader } + nodes.filter { $0 != shard.leader }
         }
@@ -220,7 +220,7 @@ package final class PlanStage: TrialCluster {
         func sum(_ name: String) -> Double { pages.reduce(0) { $0 + $1["suanpan_\(name)", default: 0] } }
         let indexed = sum("shard_horizon") / sum("applied_records_total") * payments * Double(ClusterShape().replicas)
         // Only in a cluster of the plan are all stored payments known.
-        guard testbed.isOwn, indexed > 0 else { return }
+        guard testbed.isDisposable, indexed > 0 else { return }
         index = .init(diskBytes: sum("shard_run_bytes") / indexed, memoryBytes: sum("shard_filter_bytes") / indexed)
     }
 
@@ -228,8 +228,8 @@ package final class PlanStage: TrialCluster {
 
     package func lose() async throws -> Trial.Loss {
         try await measureIndex()
-        let status = try await testbed.status()
-        guard let busiest = status.busiest, !testbed.isElsewhere || status.allowsFaults else { return .nothing }
+        let status = try await testbed.supervisor.status()
+        guard let busiest = status.busiest, !testbed.isRemote || status.allowsFaults else { return .nothing }
         let city = status.nodes.filter { $0.city == busiest.city }.map(\.id)
         guard let nodes = [city, [busiest.id]].first(where: { status.warning(without: $0) == nil }) else {
             return .nothing
@@ -237,12 +237,12 @@ package final class PlanStage: TrialCluster {
         lostNodes = nodes
         loss = nodes == city ? .city : .node
         // The second curve begins as the first did: with empty disks.
-        if testbed.isOwn { try await renew() } else { try await takeLostNodesAway() }
+        if testbed.isDisposable { try await renew() } else { try await takeLostNodesAway() }
         return loss
     }
 
     package func doubleNodes() async throws -> Bool {
-        guard testbed.isOwn else { return false }
+        guard testbed.isDisposable else { return false }
         scenario.cluster?.nodes *= 2
         loss = .nothing
         lostNodes = []
@@ -253,7 +253,7 @@ package final class PlanStage: TrialCluster {
     /// Replaces the plan's cluster by an empty one, which has lost the same nodes.
     private func renew() async throws {
         await testbed.remove()
-        testbed = try await Testbed.start(for: scenario, in: workspace)
+        testbed = try await OwnCluster.start(for: scenario, in: workspace)
         payments = 0
         try await startBanks()
         if !lostNodes.isEmpty { try await takeLostNodesAway() }
@@ -262,26 +262,26 @@ package final class PlanStage: TrialCluster {
     private func takeLostNodesAway() async throws {
         let lost = Target.list(lostNodes)
         // Only nodes on this machine can be powered off. A partition is as silent.
-        _ = try await testbed.supervisor.inject(testbed.isElsewhere ? .partition(.around(lost)) : .powerOff(lost))
+        _ = try await testbed.supervisor.inject(testbed.isRemote ? .partition(.around(lost)) : .powerOff(lost))
         try await cancelWhenGracefulShutdown { [testbed] in try await testbed.supervisor.awaitLeaders() }
     }
 
     /// Makes sure that there is room for so many bytes of each replica. The plan's own cluster is emptied for that.
     private func makeRoom(for count: Double) async throws {
-        if testbed.isOwn, payments > 0, try await shortage(for: count) != nil { try await renew() }
+        if testbed.isDisposable, payments > 0, try await shortage(for: count) != nil { try await renew() }
         if let shortage = try await shortage(for: count) { throw shortage }
     }
 
     private func shortage(for count: Double) async throws -> Failure? {
-        let copies = testbed.isElsewhere ? 1 : testbed.topology.placements[0].nodes.count
+        let copies = testbed.isRemote ? 1 : testbed.topology.placements[0].nodes.count
         let needed = count * Double(copies) + 2 * StorageCost.reserve
         let free =
-            testbed.isElsewhere
-            ? try await testbed.status().nodes.compactMap(\.freeBytes).min().map { Double($0) }
+            testbed.isRemote
+            ? try await testbed.supervisor.status().nodes.compactMap(\.freeBytes).min().map { Double($0) }
             : FileStore.freeBytes(workspace.root).map { Double($0) }
         guard let free, free < needed else { return nil }
         return .configuration(
-            "the disk of \(testbed.isElsewhere ? "a node" : workspace.root) is too small for the next trial: "
+            "the disk of \(testbed.isRemote ? "a node" : workspace.root) is too small for the next trial: "
                 + "\(free.bytes) are free, and \(needed.bytes) are needed. Free space, or shorten --for")
     }
 }

@@ -130,10 +130,11 @@ package struct ChaosRun: Sendable {
         budget.capacity = capacity
         log(try budget.require())
         if let shape = scenario.cluster { log("making a cluster of \(shape.nodes) nodes in \(own.root)") }
-        let testbed =
+        let testbed: any Testbed =
             scenario.cluster == nil
-            ? try await Testbed.attach(to: existing) { log("    \($0)") }
-            : try await Testbed.start(for: scenario, in: own, gateways: program.isEmpty ? 0 : 1, yieldsToLoad: true) {
+            ? try await AttachedCluster.attach(to: existing) { log("    \($0)") }
+            : try await OwnCluster.start(for: scenario, in: own, gateways: program.isEmpty ? 0 : 1, yieldsToLoad: true)
+            {
                 log("    \($0)")
             }
         var experiment = Experiment(scenario, on: testbed)
@@ -181,14 +182,14 @@ package struct ChaosRun: Sendable {
         return evaluation
     }
 
-    private func end(_ testbed: Testbed, keeping: Bool) async {
+    private func end(_ testbed: any Testbed, keeping: Bool) async {
         guard keeping else {
             unlink(journal)
             return await testbed.remove()
         }
         await testbed.close()
         if FileStore.exists(journal) {
-            log("kept: journal\(testbed.isOwn ? " and cluster" : "") of this run in \(directory)")
+            log("kept: journal\(testbed.isDisposable ? " and cluster" : "") of this run in \(directory)")
         }
     }
 }

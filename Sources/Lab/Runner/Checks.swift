@@ -6,7 +6,7 @@ import SuanpanWorkspace
 import Synchronization
 
 /// Takes the steps that follow the load. Each may need minutes, so it shows progress, and an interruption ends it.
-final class Checks {
+package final class Checks {
     /// Takes what a step does now, and the part of that which is done, from 0 to 1.
     typealias Progress = @Sendable (String, Double) -> Void
 
@@ -27,6 +27,12 @@ final class Checks {
     private var isOverdue: Bool {
         if deadline == nil, Task.isShuttingDownGracefully { deadline = .now + Self.grace }
         return deadline.map { $0 <= .now } ?? false
+    }
+
+    /// Whether the cluster has recovered, which this check needs. If the run gave it no time, the check is omitted.
+    func mayPerform(_ check: RunRecord.Check, after run: RunRecord) -> Bool {
+        if run.isCutOff { omitted.append(check) }
+        return run.lastingOutage == nil && !run.isCutOff
     }
 
     /// Returns `nil` if the step was left out. Its work is then cancelled, but not awaited: a thread may not notice.

@@ -10,7 +10,7 @@ import SuanpanWorkload
 /// and the demo are all experiments.
 ///
 /// ```
-/// banks, subscribers ──▶ warm-up ──▶ baseline ──▶ faults begin and end ──▶ recovery ──▶ audit ──▶ RunRecord
+/// workloads start ──▶ warm-up ──▶ baseline ──▶ faults begin and end ──▶ recovery ──▶ audit ──▶ RunRecord
 /// ```
 package struct Experiment: Sendable {
     package enum Progress: Sendable {
@@ -46,7 +46,7 @@ package struct Experiment: Sendable {
     }
 
     package var scenario: Scenario
-    package let testbed: Testbed
+    package let testbed: any Testbed
     /// The file for the journal of the load. Without one, there is no audit.
     package var journal: String?
     /// Whether a cluster that belongs to the testbed stops after the load. Otherwise the caller audits, if it wants to.
@@ -75,7 +75,7 @@ package struct Experiment: Sendable {
     /// Gets what is known at an interruption, if faults must still end. That may take longer than the caller lives.
     package var interrupted: @Sendable (RunRecord) -> Void = { _ in }
 
-    package init(_ scenario: Scenario, on testbed: Testbed) {
+    package init(_ scenario: Scenario, on testbed: any Testbed) {
         self.scenario = scenario
         self.testbed = testbed
     }
@@ -85,113 +85,38 @@ package struct Experiment: Sendable {
     /// - Throws: an error if the experiment cannot run. What it finds out about the cluster is in the record.
     package func run() async throws -> RunRecord {
         precondition(scenario.load.rate?.hasPercentages != true, "percentages need `Scenario.withMeasuredRate` first")
-        try await check()
-        let parties = try Parties(scenario, testbed, program: program, keepsBooks: checksBooks && testbed.isOwn)
+        try scenario.requirePayer(hasProgram: program != nil)
+        if !allowsCommands { try scenario.requireNoCommands() }
+        try testbed.require(scenario)
+        return try await run(GeneratedLoad(for: self), beside: Workloads(of: self))
+    }
+
+    package func run(_ load: any MainLoad, beside workloads: Workloads) async throws -> RunRecord {
         let checks = Checks(log: log)
         var record: RunRecord
-        let observed: GatewayObservations?
         do {
-            try await parties.start()
-            let run = try await Run(self, parties)
+            for workload in workloads.all { try await workload.start() }
+            let run = try await Run(RunContext(self, load, workloads))
             record = try await run.measure()
             checks.omitted = record.unchecked ?? []
-            checks.meanwhile = { try? await run.healOthers() }
-            defer {
-                checks.meanwhile = {}
-                record.foreignFaults = run.record.foreignFaults
-            }
-            record.program = try await parties.program?.finish(after: record)
-            observed = try await parties.gatewayObservations(after: record, checks)
-            if let waits = await parties.gateways?.waits(on: run.clock) { record.add(waits) }
-            record.repeats = try await parties.repeats(after: record, checks)
-            record.books = try await parties.closeBooks(after: record, checks)
+            checks.meanwhile = { try? await run.faults.healForeignFaults() }
+            defer { checks.meanwhile = {} }
+            for workload in workloads.all { try await workload.check(&record, checks) }
+            record.foreignFaults = run.context.record.foreignFaults
         } catch {
-            await parties.stop()
-            if !Task.isShuttingDownGracefully { await parties.keepNotifications() }
+            await workloads.stop()
+            if !Task.isShuttingDownGracefully { await workloads.bookkeeper?.abandon { _, _ in } }
             throw error
         }
-        await parties.stop()
-        if stopsTestbed { try await audit(&record, observed, checks) }
+        await workloads.stop()
+        if stopsTestbed {
+            try await testbed.stopNodes(&record, checks)
+            for workload in workloads.all { try await workload.audit(&record, checks) }
+            if let journal { try await testbed.audit(journal: journal, &record, checks) }
+        }
         record.unchecked = checks.omitted
         record.interrupted = Task.isShuttingDownGracefully
         if checks.lackedDisk, record.lowDisk == nil { record.lowDisk = "the disk became full during the checks" }
         return record
-    }
-
-    /// Stops a cluster that belongs to the testbed, and checks what the nodes have stored.
-    private func audit(_ record: inout RunRecord, _ observed: GatewayObservations?, _ checks: Checks) async throws {
-        let workspace = testbed.workspace
-        if testbed.isOwn {
-            let killed = try await checks.perform("stopping the nodes", for: nil) { _ in try await testbed.stop() }
-            for node in killed ?? [] where record.lastingOutage == nil && !record.isCutOff {
-                record.failures.append("node \(node) did not shut down cleanly and had to be killed")
-            }
-        }
-        if let observed {
-            record.gateways = try await checks.perform("searching the files for personal data", for: .gateways) { _ in
-                try await workspace.check(observed)
-            }
-        }
-        guard let journal else { return }
-        guard !testbed.isElsewhere else {
-            // The audit cannot tell the end of a backup from a loss, so the cluster is asked as well.
-            record.confirmation = try await checks.perform("querying the accepted payments", for: .queries) {
-                try await Confirmation(journal: journal, in: workspace, progress: $0)
-            }
-            return try await checks.auditBackup(of: workspace, journal: journal, into: &record)
-        }
-        let notifications =
-            record.books != nil && scenario.subscribers?.areReading == true ? testbed.notifications : nil
-        record.audit = try await checks.perform("auditing the nodes' logs", for: .audit) {
-            try await workspace.audit(journal: journal, notifications: notifications, progress: $0)
-        }
-    }
-
-    /// Throws an error if the scenario needs what a cluster that runs already does not have.
-    private func check() async throws {
-        let workspace = testbed.workspace
-        try scenario.requirePayer(hasProgram: program != nil)
-        if !allowsCommands { try scenario.requireNoCommands() }
-        // For a cluster elsewhere, see `Scenario.fitted(toElsewhere:)`.
-        guard !testbed.isOwn, !testbed.isElsewhere else { return }
-        guard scenario.banks != .instant, scenario.windows == nil, scenario.gateways == nil else {
-            throw Failure.configuration(
-                "'banks: instant', 'windows' and 'gateways' would permanently change the cluster in \(workspace.root): "
-                    + "give the scenario a 'cluster' of its own")
-        }
-        if let step = scenario.steps.first(where: { $0.fault.kind.part == .map }) {
-            throw Failure.configuration(
-                "'\(step.fault.kind.name)' would permanently change the cluster in \(workspace.root): give the "
-                    + "scenario a 'cluster' of its own")
-        }
-        guard try scenario.traps == nil || workspace.state().allowFaults else {
-            throw Failure.configuration(
-                "the cluster in \(workspace.root) allows no faults, and so no traps: 'suanpan cluster restart all "
-                    + "--allow-faults' changes this")
-        }
-        let steps = scenario.steps.filter { $0.fault.kind.isInsideNode || $0.fault.kind.isInsideGateway }
-            .map { "\($0.number)" }
-        guard !steps.isEmpty, try !workspace.state().allowFaults else { return }
-        throw Failure.configuration(
-            "the nodes in \(workspace.root) allow no network, disk or clock faults: 'suanpan cluster restart all "
-                + "--allow-faults' changes this. Or leave out the faults that need it: add --without "
-                + steps.joined(separator: ","))
-    }
-}
-
-extension Scenario {
-    /// Throws an error if nobody would make the payments that the scenario needs.
-    package func requirePayer(hasProgram: Bool) throws(Failure) {
-        guard traps == nil || hasProgram else {
-            throw .usage(
-                "'\(name)' has traps for your program: name it, as in 'suanpan chaos run integration -- ./payer'")
-        }
-        guard load.isIdle else { return }
-        guard hasProgram || hasLoad else {
-            throw .usage(
-                "'\(name)' has a rate of 0, so only your program would pay: name it, as in 'suanpan chaos run "
-                    + "integration -- ./payer'")
-        }
-        guard load.payments == nil else { throw .usage("a load with a rate of 0 has no 'payments': leave it out") }
     }
 }

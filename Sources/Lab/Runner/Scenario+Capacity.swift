@@ -34,10 +34,12 @@ extension Scenario {
     /// - Parameter workspace: has the cluster that runs. If the scenario has its own `cluster`, the trial makes one
     ///   there and removes it again, so that the run begins without the payments of the trial.
     package func measuredCapacity(in workspace: Workspace) async throws -> Double {
-        let testbed = try await cluster == nil ? Testbed.attach(to: workspace) : Testbed.start(for: self, in: workspace)
+        let testbed: any Testbed =
+            try await cluster == nil
+            ? AttachedCluster.attach(to: workspace) : OwnCluster.start(for: self, in: workspace)
         var experiment = Experiment(trial, on: testbed)
         // The journal and the books cost CPU time, which the run will lack too.
-        experiment.journal = testbed.isOwn ? testbed.journal : nil
+        experiment.journal = testbed.isDisposable ? testbed.workspace.runJournal : nil
         experiment.checksBooks = subscribers != nil
         experiment.stopsTestbed = false
         let run: RunRecord

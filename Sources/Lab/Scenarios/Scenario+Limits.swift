@@ -2,6 +2,21 @@ import SuanpanCommandSupport
 import SuanpanFaults
 
 extension Scenario {
+    /// Throws an error if nobody would make the payments that the scenario needs.
+    package func requirePayer(hasProgram: Bool) throws(Failure) {
+        guard traps == nil || hasProgram else {
+            throw .usage(
+                "'\(name)' has traps for your program: name it, as in 'suanpan chaos run integration -- ./payer'")
+        }
+        guard load.isIdle else { return }
+        guard hasProgram || hasLoad else {
+            throw .usage(
+                "'\(name)' has a rate of 0, so only your program would pay: name it, as in 'suanpan chaos run "
+                    + "integration -- ./payer'")
+        }
+        guard load.payments == nil else { throw .usage("a load with a rate of 0 has no 'payments': leave it out") }
+    }
+
     /// Throws an error if `expect` has a limit that nothing measures, because no run could miss it.
     package func requireMeasuredLimits() throws(Failure) {
         func refusal(_ limit: String, _ why: String, _ remedy: String) -> Failure {

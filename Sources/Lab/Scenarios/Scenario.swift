@@ -208,6 +208,11 @@ extension Scenario {
 
     package var hasBackup: Bool { steps.contains { $0.fault == .recover(fromBackup: true) } }
 
+    /// The banks that the scenario fails one by one.
+    package var failingBanks: [ParticipantID] {
+        Set(steps.compactMap { if case .bank(let bank) = $0.fault { bank } else { nil } }).sorted()
+    }
+
     /// The cities of the nodes that the steps add, ordered by node number. Added nodes are numbered after the nodes of
     /// `cluster`.
     package var addedCities: [String] {
@@ -222,6 +227,9 @@ extension Scenario {
 }
 
 extension Scenario.Step {
+    /// Whether the step may disturb the main load, and so cannot be part of the baseline.
+    package var endsBaseline: Bool { !fault.kind.isInsideGateway }
+
     /// When the step is planned to begin and to end, given the same for the earlier steps.
     func span(in plan: [Int: ClosedRange<Double>], steady: Double) -> ClosedRange<Double> {
         let begin: Double =

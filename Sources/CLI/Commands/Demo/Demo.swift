@@ -12,17 +12,17 @@ import SuanpanWorkspace
 
 /// The steps of the demo. Each load is an experiment on the same testbed.
 struct Demo: Sendable {
-    let testbed: Testbed
+    let testbed: OwnCluster
     let display: DemoDisplay
 
     var workspace: Workspace { testbed.workspace }
 
     func showCluster() async throws {
-        let status = try await testbed.status()
+        let status = try await testbed.supervisor.status()
         display.update { $0.see(status) }
         let cities = status.nodes.map(\.city).joined(separator: ", ")
         display.end(
-            .cluster, ["\(cities); \(status.shards.count) shards; \(Testbed.participants.grouped) participants"])
+            .cluster, ["\(cities); \(status.shards.count) shards; \(OwnCluster.participants.grouped) participants"])
     }
 
     /// Returns the plan with a peak at which this machine can lose a city. If that is lower than a peak that the
@@ -63,11 +63,11 @@ struct Demo: Sendable {
     /// Stops the cluster, and compares its logs with the journal of all loads.
     func audit() async throws {
         display.begin(.audit, "replaying the logs of all replicas with an independent model")
-        let killed = try await testbed.stop()
+        let killed = try await testbed.supervisor.stopAll()
         guard killed.isEmpty else {
             throw Failure(.experiment, "\(killed.named) did not shut down, and had to be killed")
         }
-        let report = try await workspace.audit(journal: testbed.journal)
+        let report = try await workspace.audit(journal: testbed.workspace.runJournal)
         display.end(.audit, DemoFindings.audit(report))
         guard report.verdict != .valid else { return }
         display.close()
@@ -77,14 +77,14 @@ struct Demo: Sendable {
 
     private func run(_ experiment: Experiment) async throws -> RunRecord {
         var experiment = experiment
-        experiment.journal = testbed.journal
+        experiment.journal = testbed.workspace.runJournal
         experiment.stopsTestbed = false
         // Each load begins the journal anew.
-        let earlier = FileManager.default.contents(atPath: testbed.journal) ?? Data()
+        let earlier = FileManager.default.contents(atPath: testbed.workspace.runJournal) ?? Data()
         let run = try await experiment.run()
         if run.interrupted { throw Failure.interrupted }
         if let failure = run.lastingOutage ?? run.failures.first { throw Failure(.experiment, failure) }
-        let journal = try FileHandle(forWritingTo: URL(fileURLWithPath: testbed.journal))
+        let journal = try FileHandle(forWritingTo: URL(fileURLWithPath: testbed.workspace.runJournal))
         try journal.seekToEnd()
         try journal.write(contentsOf: earlier)
         try journal.close()

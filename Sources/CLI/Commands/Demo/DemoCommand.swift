@@ -46,7 +46,7 @@ struct DemoCommand: AsyncParsableCommand {
             let display = DemoDisplay(title: "Suanpan demo: 3 nodes, the banks and the load share \(Host.cores)")
             defer { display.close() }
             display.begin(.cluster, "starting three nodes in three cities")
-            let testbed = try await Testbed.start(for: plan.midnight, in: Workspace(path: dir), yieldsToLoad: true)
+            let testbed = try await OwnCluster.start(for: plan.midnight, in: Workspace(path: dir), yieldsToLoad: true)
             let demo = Demo(testbed: testbed, display: display)
             do {
                 try await cancelWhenGracefulShutdown { try await show(demo, plan) }
@@ -79,7 +79,7 @@ struct DemoCommand: AsyncParsableCommand {
         try await supervisor.runUntilInterrupted()
     }
 
-    private func end(_ testbed: Testbed, keeps: Bool) async {
+    private func end(_ testbed: OwnCluster, keeps: Bool) async {
         if keeps { await testbed.close() } else { await testbed.remove() }
     }
 

@@ -1,6 +1,6 @@
 import SuanpanAdmin
 import SuanpanClearingModel
-import SuanpanClient
+import SuanpanCommandSupport
 import SuanpanScenarios
 import SuanpanSupervisor
 import SuanpanText
@@ -8,172 +8,140 @@ import SuanpanVerdicts
 import SuanpanWire
 import SuanpanWorkspace
 
-/// A fault that a run has injected, and what the run knows about it.
-struct InjectedFault {
-    private(set) var active: ActiveFault
+/// The driver of a fault that the supervisor injects. It is enough for a kill or a pause of nodes. The subclasses have
+/// the evidence and the recovery of the other families.
+class InjectedFault: FaultDriver {
+    let run: RunContext
+    let step: Scenario.Step
+    var active: ActiveFault
     var record: RunRecord.Fault
-    /// The user's command, if the step has one.
-    let command: UserCommand?
-    /// Whether everything that the fault has broken has caught up, or has run out of time to do so.
-    var isOver = false
-    /// `nil` = nobody waits for its nodes yet.
-    var wait: CatchUpWait?
-    /// When the scenario wants it to end.
-    let plannedEnd: Double
-    /// The last window that the fault has kept from being settled.
-    var heldWindow = WindowID.zero
+    var isOver: Bool = false
+    /// The state of the nodes, and the fault's running processes, just before it.
+    let before: [ClusterStatus.Node]
+    let processes: [ChildStatus]
+    private var wait: CatchUpWait?
     /// The most that the counters of its nodes have grown, by what they count.
     private var counted: [String: UInt64] = [:]
-    /// In how many samples in a row each node was down that no step names.
-    private var unexplained: [NodeID: Int] = [:]
-    private let downBefore: [NodeID]
-    /// The state of the nodes and processes just before the fault.
-    private let before: [ClusterStatus.Node]
-    private let processes: [ChildStatus]
 
-    /// - Parameters:
-    ///   - step: its fault must name its nodes (`Fault.fixed`).
-    ///   - status: the cluster just before the fault.
-    init(
-        _ step: Scenario.Step, _ active: ActiveFault, _ status: ClusterStatus, _ children: [ChildStatus],
-        _ clock: RunClock, command: UserCommand?
-    ) {
-        let kind = step.fault.kind
-        self.active = active
-        self.command = command
-        before = status.nodes.filter { active.nodes.contains($0.id) }
-        downBefore = status.nodes.filter { $0.state == .stopped }.map(\.id)
+    required init(_ step: Scenario.Step, _ status: ClusterStatus, _ run: RunContext) async throws {
+        let children: [ChildStatus] = try run.testbed.children()
+        await run.save(step.fault.fixedNodes(of: status.nodes.map(\.id)), status)
+        let active: ActiveFault
+        do {
+            active = try await run.testbed.inject(step.fault, acceptsLoss: run.experiment.scenario.acceptsLoss)
+        } catch let error as Failure {
+            throw RefusedFault(reason: "\(error)")
+        }
+        (self.run, self.step, self.active, before) = (run, step, active, status.nodes)
         processes = children.filter { child in
             child.isRunning && (active.holds.contains(child.name) || child.node.map(active.nodes.contains) == true)
         }
-        let led = status.shards.count { active.nodes.contains($0.leader ?? .zero) }
-        let text = active.text(lasting: step.seconds, led: led)
+        let led: Int = status.shards.count { active.nodes.contains($0.leader ?? .zero) }
         record = RunRecord.Fault(
-            number: step.number, kind: kind, text: text, mechanism: active.way, nodes: active.nodes,
-            begin: clock.seconds(at: command?.state.began ?? active.since))
-        plannedEnd = record.begin + step.seconds
-        // Nobody here can see their processes. The fault has begun only because their connections have ended.
-        if kind == .kill, status.isElsewhere == true {
-            record.mechanism = "request"
-            record.evidence.append("\(active.nodes.named): connection ended")
-            record.downtimes = active.nodes.map { .init(of: $0) }
+            number: step.number, kind: step.fault.kind, text: active.text(lasting: step.seconds, led: led),
+            mechanism: active.way, nodes: active.nodes, begin: run.clock.seconds(at: active.since))
+        try await begin()
+    }
+
+    var claimedNodes: [NodeID] { isOver ? [] : record.nodes }
+    /// Whether what the fault has stopped cannot work yet.
+    var lasts: Bool { record.end == nil }
+    /// Whether the supervisor has yet to end it.
+    var awaitsHealing: Bool { record.end == nil }
+
+    /// The family's own part of the beginning.
+    func begin() async throws {}
+    /// The family's way to end the fault.
+    func undo() async throws { try await run.testbed.end(active) }
+    func noteEnd() { record.end = run.clock.now }
+    func cancel() {}
+    func awaitCancellation() async {}
+    /// Whether the fault itself has made this request to the supervisor.
+    func explains(_ intervention: Intervention) -> Bool { false }
+
+    func end() async throws -> FaultEvent? {
+        await collectEvidence()
+        do { try await undo() } catch let error as Failure {
+            // After the last step, the run tries again to end this fault.
+            return .failed("fault \(record.number) did not end: \(error)")
         }
+        noteEnd()
+        return .ended
     }
 
-    /// Follows nodes on other machines, whose processes nobody here can see.
-    mutating func followElsewhere(_ sample: ClusterSampler.Sample, _ clock: RunClock) {
-        guard record.end == nil, sample.time > clock.seconds(at: active.applied) else { return }
-        record.measureDowntimes(sample.status, at: sample.time)
-        // A node that is back excuses no outage.
-        for back in record.downtimes ?? [] where back.isOver {
-            active.holds.removeAll { $0 == Child.node(back.node).name }
+    // MARK: - Recovery
+
+    /// The beginning of the wait for the recovery, and its limit in seconds without progress; `nil` = not yet.
+    var recoveryWait: (begin: Double, timeout: Double)? { record.end.map { ($0, Run.timeout) } }
+
+    func hasRecovered(_ status: ClusterStatus) async throws -> Bool { status.areBack(record.nodes) }
+
+    func watch(_ sample: ClusterSampler.Sample, claimed: [NodeID]) async throws -> FaultEvent? {
+        guard !isOver else {
+            // Nodes that the run has given up may still catch up, for example when another fault ends.
+            if record.caughtUp == nil, record.end != nil, !record.nodes.isEmpty, sample.status.areBack(record.nodes) {
+                record.caughtUp = sample.time
+            }
+            return nil
         }
-        // A failing disk ends the process, and with it the counter of its failures.
-        guard record.kind == .disk, !active.holds.isEmpty, record.evidence.isEmpty else { return }
-        let ended = zip(before, now(sample.status)).filter { $0.state != .stopped && $1.state == .stopped }
-        if !ended.isEmpty { record.evidence.append("\(ended.map(\.0.id).named): connection ended") }
-    }
-
-    /// Whether what the fault has stopped cannot work yet. A node on an empty disk has no vote until it is refilled.
-    var lasts: Bool { record.end == nil || [.wipe, .bank].contains(record.kind) && record.caughtUp == nil }
-
-    /// The nodes that still have the process that they had before the fault.
-    func unreplaced(among children: [ChildStatus]) -> [NodeID] {
-        processes.filter { old in children.contains { $0.pid == old.pid && $0.isRunning } }.compactMap(\.node)
-    }
-
-    /// The processes from before the fault that have ended, and have no successor.
-    func ended(among children: [ChildStatus]) -> [ChildStatus] {
-        processes.filter { old in children.contains { $0.pid == old.pid && !$0.isRunning } }
-    }
-
-    // MARK: - The user's commands
-
-    /// Takes the states of its nodes as evidence. Returns the other nodes that have just proved to be down.
-    ///
-    /// - Parameter named: the nodes that may be down.
-    mutating func followCommand(_ status: ClusterStatus, named: [NodeID]) -> [NodeID] {
-        for node in now(status) where node.state != .running {
-            let seen = "node \(node.id): \(node.state.rawValue)"
-            if !record.evidence.contains(seen) { record.evidence.append(seen) }
+        guard let (begin, timeout) = recoveryWait, sample.time > begin else { return nil }
+        let isBack: Bool = record.end == nil ? false : try await hasRecovered(sample.status)
+        var wait: CatchUpWait = wait ?? CatchUpWait(from: begin, timeout: timeout)
+        let isLate: Bool = wait.isOver(record.nodes, in: sample.status, at: sample.time, resumed: run.clock.resumed)
+        // The wait for a fault to end by itself is another one than the wait for its nodes afterwards.
+        if record.end != nil { self.wait = wait }
+        guard isBack || isLate else { return nil }
+        try collectLastEvidence(sample.status)
+        isOver = true
+        guard isBack else {
+            return .failed("no recovery from fault \(record.number), and no progress for \(Int(timeout)) s")
         }
-        // One lost connection to another machine proves nothing.
-        let down = status.nodes.filter { $0.state == .stopped && !(named + downBefore).contains($0.id) }.map(\.id)
-        unexplained = Dictionary(uniqueKeysWithValues: down.map { ($0, unexplained[$0, default: 0] + 1) })
-        return down.filter { unexplained[$0] == 2 }
-    }
-
-    /// Call this when the undoing has ended. If it has failed, the fault never ends.
-    mutating func noteUndoing(_ clock: RunClock) {
-        guard let state = command?.state else { return }
-        // No status shows what a tool has done to a link or a processor.
-        if state.hasSucceeded { record.evidence.append("command exited with code 0") }
-        record.runFailure = state.runFailure
-        record.undoFailure = state.undoFailure
-        if state.undoFailure == nil { record.end = state.ended.map(clock.seconds) } else { isOver = true }
+        record.caughtUp = sample.time
+        return .recovered(notBefore: 0)
     }
 
     // MARK: - Evidence that the fault was there
 
-    /// Call this just before the fault ends.
-    mutating func collectDuring(_ status: ClusterStatus, _ children: [ChildStatus]) {
+    /// The nodes' counters that show the fault, each with what it counts.
+    var counters: [String: KeyPath<NodeFaultReport, UInt64>] { [:] }
+    /// Whether the fault stops its processes. What another fault does to them is no evidence of this one.
+    var stopsProcesses: Bool { !active.holds.isEmpty }
+
+    /// The fault's nodes just before it, and in this status.
+    func nodes(in status: ClusterStatus) -> [(before: ClusterStatus.Node, now: ClusterStatus.Node)] {
+        status.nodes.filter { record.nodes.contains($0.id) }.compactMap { now in
+            before.first { $0.id == now.id }.map { ($0, now) }
+        }
+    }
+
+    /// Reads the `counters`, which are lost when a process ends. A node that has started again counts from zero.
+    func readCounters(_ status: ClusterStatus) {
+        for (name, counter) in counters {
+            let growth: UInt64 = nodes(in: status).reduce(0) { sum, node in
+                let (old, new) = (node.before.faults?[keyPath: counter] ?? 0, node.now.faults?[keyPath: counter] ?? 0)
+                return sum + (new >= old ? new - old : new)
+            }
+            if growth > counted[name] ?? 0 { counted[name] = growth }
+        }
+    }
+
+    /// The evidence just before the fault ends. What cannot be found out is left out.
+    func collectEvidence() async {
+        guard stopsProcesses, let children = try? run.testbed.children() else { return }
         note("process gone", children) { $0?.isRunning != true }
         note("process paused", children) { $0?.isPaused == true }
-        // A bank without a process of its own is left out by the process of all banks.
-        if record.kind == .bank, children.contains(where: { $0.report?.stoppedBanks.isEmpty == false }) {
-            record.evidence.append("bank stopped")
-        }
-        for node in now(status) where record.kind.part == .disk {
-            guard let free = node.freeBytes, free < UInt64(Limits.diskReserveBytes) else { continue }
-            record.evidence.append("node \(node.id): disk full")
-        }
     }
 
-    /// Reads the counters of its nodes. They are lost when a process ends.
-    mutating func count(_ status: ClusterStatus) {
-        switch record.kind.part {
-        case .links where record.kind == .reset: count(\.brokenConnections, "broken connection", status)
-        case .links: count(\.delayedBytes, "delayed byte", status)
-        case .disk:
-            count(\.delayedOperations, "delayed disk operation", status)
-            count(\.failedOperations, "failed disk operation", status)
-        case .clock, .process, .participant, .map, .unknown: break
-        }
-    }
-
-    /// Call this when the nodes are back.
-    mutating func collectAfter(_ status: ClusterStatus, _ children: [ChildStatus]) {
-        count(status)
+    /// The evidence when the nodes are back, or the run ends.
+    func collectLastEvidence(_ status: ClusterStatus) throws {
+        readCounters(status)
         record.evidence += counted.sorted(by: <).map { $0.value.counted($0.key) }
-        switch record.kind.part {
-        case .clock:
-            let changed = zip(before, now(status)).filter { $0.faults?.revision != $1.faults?.revision }
-            if !changed.isEmpty { record.evidence.append("\(changed.map(\.0.id).named): clock changed") }
-        case .process where record.kind == .restart: note("process replaced", children) { $0?.isRunning != true }
-        default: break
-        }
-    }
-
-    private func now(_ status: ClusterStatus) -> [ClusterStatus.Node] {
-        status.nodes.filter { active.nodes.contains($0.id) }
     }
 
     /// - Parameter isSo: gets what has become of a process; `nil` = another one has taken its place.
-    private mutating func note(_ what: String, _ children: [ChildStatus], where isSo: (ChildStatus?) -> Bool) {
-        // What another fault does to the same processes is no evidence of this one.
-        guard !active.holds.isEmpty || record.kind == .restart else { return }
-        let found = processes.filter { old in isSo(children.first { $0.pid == old.pid }) }
+    func note(_ what: String, _ children: [ChildStatus], where isSo: (ChildStatus?) -> Bool) {
+        let found: [ChildStatus] = processes.filter { old in isSo(children.first { $0.pid == old.pid }) }
         guard let first = found.first else { return }
         record.evidence.append("\(first.node == nil ? first.name : found.compactMap(\.node).named): \(what)")
-    }
-
-    /// Notes how much a counter of the nodes has grown. A node that has started again counts from zero.
-    private mutating func count(_ counter: KeyPath<NodeFaultReport, UInt64>, _ what: String, _ status: ClusterStatus) {
-        let growth = zip(before, now(status)).reduce(UInt64(0)) { sum, node in
-            let old = node.0.faults?[keyPath: counter] ?? 0
-            let new = node.1.faults?[keyPath: counter] ?? 0
-            return sum + (new >= old ? new - old : new)
-        }
-        if growth > counted[what] ?? 0 { counted[what] = growth }
     }
 }

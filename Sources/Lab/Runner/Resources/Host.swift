@@ -93,8 +93,3 @@ extension HostTime {
         return parts.reduce(into: later) { $0[keyPath: $1] -= min(earlier[keyPath: $1], later[keyPath: $1]) }
     }
 }
-
-extension Host {
-    /// In place of `machine`, if the nodes do not run here.
-    package static var elsewhere: String { "nodes on other machines, load on \(machine)" }
-}

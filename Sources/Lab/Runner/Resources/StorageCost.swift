@@ -8,7 +8,9 @@ package enum StorageCost {
         package var diskBytes: Double
         package var memoryBytes: Double
 
-        package init(diskBytes: Double, memoryBytes: Double) { (self.diskBytes, self.memoryBytes) = (diskBytes, memoryBytes) }
+        package init(diskBytes: Double, memoryBytes: Double) {
+            (self.diskBytes, self.memoryBytes) = (diskBytes, memoryBytes)
+        }
 
         /// What the file format says, for trials that were too short to write a sorted run. A page of 4 KiB has room
         /// for 255 ids, and is 7/8 full. Each of a payment's two records has a byte for its outcome.
@@ -47,7 +49,8 @@ package enum StorageCost {
     package static let fullLeader = 4.2e-6
 
     /// The same for people.
-    package static let assumption = "\(Fixed(fullLeader * 1e6, 1)) µs more a payment for a leader that stores days of them"
+    package static let assumption =
+        "\(Fixed(fullLeader * 1e6, 1)) µs more a payment for a leader that stores days of them"
 
     /// Around midnight, this many business days are open. Only their filters are in memory.
     package static let openDays = 2

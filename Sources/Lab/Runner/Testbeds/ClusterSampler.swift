@@ -1,12 +1,11 @@
 import SuanpanAdmin
 import SuanpanClearingModel
-import SuanpanFiles
 import SuanpanSupervisor
 import SuanpanVerdicts
-import SuanpanWorkspace
+import SuanpanWorkload
 import Synchronization
 
-/// Polls the status of the nodes. It needs a task of its own, because an unresponsive node takes 300 ms.
+/// The history of the nodes and leaders, from polls of their status.
 final class ClusterSampler: Sendable {
     struct Sample: Sendable {
         /// When the first node was polled.
@@ -33,26 +32,7 @@ final class ClusterSampler: Sendable {
         see(sample, at: 0)
     }
 
-    /// Runs until it is cancelled.
-    func run(every interval: Duration, _ testbed: Testbed, _ clock: RunClock) async {
-        var topology = testbed.topology
-        var text = String?.none
-        _ = try? await waitUntil(every: interval, for: .seconds(Int32.max)) {
-            // The file follows the map. It is too slow to parse it each time.
-            let now = FileStore.read(testbed.workspace.topologyFile)
-            if now != text {
-                topology = (try? testbed.workspace.topology()) ?? topology
-                text = now
-            }
-            let time = clock.now
-            if let status = try? await testbed.workspace.survey(topology) {
-                see(Sample(time: time, status: status), at: clock.now)
-            }
-            return false
-        }
-    }
-
-    private func see(_ sample: Sample, at now: Double) {
+    func see(_ sample: Sample, at now: Double) {
         state.withLock { state in
             for node in sample.status.nodes {
                 state.nodes.see(node.id, Self.word(node, sample.status, state.poweredOff), at: sample.time)
@@ -82,12 +62,12 @@ final class ClusterSampler: Sendable {
     /// The newest sample.
     var last: Sample { state.withLock { $0.last } }
 
-    var spans: (nodes: [RunRecord.Span<NodeID>], leaders: [RunRecord.Span<ShardID>]) {
-        state.withLock { ($0.nodes.all, $0.leaders.all) }
+    /// - Parameter gaps: the times in which the load got no decisions.
+    func addHistory(to record: inout RunRecord, gaps: [DecisionGap]) {
+        let seen: State = state.withLock { $0 }
+        (record.nodeSpans, record.leaderSpans) = (seen.nodes.all, seen.leaders.all)
+        (record.leaderships, record.payeeWaits) = (seen.leaderships.timed(by: gaps), seen.payees.all)
     }
-
-    var leaderships: Leaderships { state.withLock { $0.leaderships } }
-    var payeeWaits: [RunRecord.Span<ShardID>] { state.withLock { $0.payees.all } }
 
     /// A paused process models a machine without power.
     func powerOff(_ nodes: [NodeID]) { state.withLock { $0.poweredOff.formUnion(nodes) } }

@@ -1,204 +1,113 @@
-import Glibc
-import ServiceLifecycle
 import SuanpanAdmin
 import SuanpanClearingModel
-import SuanpanCommandSupport
-import SuanpanConfiguration
+import SuanpanFaults
 import SuanpanFiles
 import SuanpanScenarios
 import SuanpanSupervisor
+import SuanpanVerdicts
 import SuanpanWorkspace
 
-/// The cluster on which experiments run, one after the other: a new one with its own supervisor, or one that runs
-/// already. The processes of a new one end with this process, whatever happens to it.
-package struct Testbed: Sendable {
-    package typealias Log = @Sendable (String) -> Void
-    package static let participants = 3_000
+/// The cluster under test: an `OwnCluster`, an `AttachedCluster` or a `RemoteCluster`. Experiments run on it one after
+/// the other. The default implementations are those for a cluster on this machine that outlives them.
+package protocol Testbed: Sendable {
+    typealias Log = @Sendable (String) -> Void
+    /// A receiver of the cluster's status, with the time at which its poll began.
+    typealias StatusReceiver = @Sendable (ClusterStatus, Double) -> Void
 
-    package let supervisor: SupervisorClient
+    var supervisor: SupervisorClient { get }
     /// The topology at the start. The workspace knows the nodes and placements after a step has changed them.
-    package let topology: ClusterTopology
-    /// Runs the supervisor until it is cancelled. `nil` if the cluster ran already.
-    private let owner: Task<Void, any Error>?
-    /// Whether the nodes run on other machines.
-    package private(set) var isElsewhere = false
+    var topology: ClusterTopology { get }
+    /// Whether the cluster was made for experiments, so that they know all its payments, and may change it for good.
+    var isDisposable: Bool { get }
+    /// The nodes on other machines. Only they themselves can report their logs and their use of resources.
+    var remoteNodes: [NodeID] { get }
     /// The number of the supervisor's last `Intervention` before the cluster was taken.
-    private(set) var seenIntervention = 0
+    var seenIntervention: Int { get }
+    /// See `RunRecord.conditions`.
+    var conditions: [String: String] { get }
 
-    package var workspace: Workspace { supervisor.workspace }
-    /// A place for the journal of a load. It is removed with the cluster.
-    package var journal: String { "\(workspace.root)/\(Self.runFiles.journal)" }
-    /// The same for the journal of its subscribers.
-    package var notifications: String { "\(workspace.root)/\(Self.runFiles.notifications)" }
-    /// The folder of a run's backup.
-    var backup: String { "\(workspace.root)/\(Self.runFiles.backup)" }
-    private static let runFiles = (
-        journal: "journal.jsonl", notifications: "notifications.jsonl", backup: "chaos-backup"
-    )
-    package var isOwn: Bool { owner != nil }
+    /// Throws an error if the scenario needs what the cluster does not have.
+    func require(_ scenario: Scenario) throws
+    func survey() async throws -> ClusterStatus
+    /// Polls the status until the task is cancelled. It needs a task, because an unresponsive node takes 300 ms.
+    func poll(every interval: Duration, _ clock: any RunClock, _ receive: @escaping StatusReceiver) -> Task<Void, Never>
+    /// The supervisor's processes and faults; `nil` = it has ended.
+    func supervision() throws -> Supervision?
+    /// The place where people find a node's log.
+    func log(of node: NodeID) -> String
 
-    // MARK: - Beginning
+    /// Injects a fault that ends with this process at the latest.
+    func inject(_ fault: Fault, acceptsLoss: Bool) async throws -> ActiveFault
+    func end(_ fault: ActiveFault) async throws
+    /// Ends the faults with these numbers, or with none all faults, and returns them.
+    func heal(_ numbers: [Int]) async throws -> [ActiveFault]
+    func healAll(isInterrupted: Bool) async throws
 
-    /// Makes the cluster of a scenario, with generated participants, and returns when it is healthy. An earlier testbed
-    /// in this workspace is removed. If the start fails, the logs stay.
-    ///
-    /// - Parameters:
-    ///   - cpus: how many CPUs each node may use; `nil` = as the scenario says.
-    ///   - program: another version of this program, which the processes run.
-    ///   - yieldsToLoad: whether the nodes run at a lower priority than the load generator.
-    package static func start(
-        for scenario: Scenario, in workspace: Workspace, cpus: Double? = nil, gateways: Int = 0,
-        allowFaults: Bool = false, program: String? = nil, yieldsToLoad: Bool = false, log: @escaping Log = { _ in }
-    ) async throws -> Testbed {
-        Terminal.workspace = workspace.explicitPath
-        try await removeEarlier(in: workspace)
-        let shape = scenario.cluster ?? Scenario.Cluster()
-        let cpus = cpus ?? shape.cpus
-        if let cpus { try CPULimits.check(cpus: cpus) }
-        var plan = try TopologyPlan(
-            nodes: shape.nodes, shards: shape.shards, replicas: shape.replicas, cities: shape.cities,
-            nodesPerMachine: shape.nodesPerMachine ?? 1)
-        if let latency = shape.latency {
-            let cities = Set(plan.nodes.map(\.city)).sorted()
-            plan.distances = cities.flatMap { from in
-                cities.filter { $0 > from }.map { CityDistance(from: from, to: $0, milliseconds: latency) }
-            }
-        }
-        let needsGateway = scenario.steps.contains(where: \.fault.kind.needsGateways)
-        var new = try NewCluster(
-            plan: plan,
-            allowFaults: allowFaults || scenario.traps != nil
-                || scenario.steps.contains { $0.fault.kind.isInsideNode || $0.fault.kind.isInsideGateway },
-            participants: participants,
-            banksAuthorise: scenario.load.mix == .clearing && scenario.load.authorise != .never,
-            gateways: scenario.gateways?.count ?? max(gateways, needsGateway ? 1 : 0))
-        new.hasSmallDisks = scenario.load.isIdle
-        let (clients, sink) = AsyncStream.makeStream(of: SupervisorClient.self)
-        let owner = Task { [new] in
-            defer { sink.finish() }
-            var children = program.map { Supervisor.Program(path: $0) } ?? .own
-            children.yieldsToLoad = yieldsToLoad
-            try await Supervisor.run(workspace, creating: new, cpus: cpus, program: children, progress: log) { client in
-                // The files of an earlier testbed outlast 'cluster purge', and would be judged against this cluster.
-                if FileStore.exists(mark(workspace)) { removeRunFiles(in: workspace) }
-                try FileStore.replace(mark(workspace), with: try workspace.state().cluster)
-                sink.yield(client)
-                try await Task.sleep(for: .seconds(Int32.max))
-            }
-        }
-        do {
-            return try await cancelWhenGracefulShutdown {
-                // The supervisor may wait for a lock that another command holds.
-                guard let supervisor = await clients.first(where: { _ in true }) else {
-                    try Task.checkCancellation()
-                    try await owner.value
-                    throw CancellationError()
-                }
-                for case .restart(_, let later) in scenario.steps.map(\.fault) {
-                    _ = try await workspace.checked(program: later)
-                }
-                let first = try await workspace.checked(program: scenario.cluster?.program)
-                try workspace.install(first, for: workspace.state().nodes.map { .node($0.id) })
-                // A node with a part of a core starts slowly, above all beside other programs.
-                let timeout = Duration.seconds(cpus == nil ? 30 : 120)
-                try await supervisor.up(caps: .ample, timeout: timeout)
-                try await supervisor.awaitHealth(timeout: timeout)
-                return Testbed(supervisor: supervisor, topology: try workspace.topology(), owner: owner)
-            }
-        } catch {
-            owner.cancel()
-            _ = await owner.result
-            guard Task.isShuttingDownGracefully else { throw error }
-            await purge(workspace)
-            throw Failure.interrupted
-        }
-    }
-
-    /// Takes a cluster that runs. Ends its faults, and returns when it is healthy. If its nodes run elsewhere, call
-    /// this inside `Supervisor.visit`.
-    package static func attach(to workspace: Workspace, log: @escaping Log = { _ in }) async throws -> Testbed {
-        try workspace.admin.requireRunning()
-        let supervisor = SupervisorClient(workspace, progress: log)
-        if let other = try await supervisor.faults().compactMap(\.keeper).first {
-            throw Failure(
-                .experiment,
-                "process \(other) injects faults into this cluster now: wait until it has ended. "
-                    + "'suanpan fault list' shows what it does")
-        }
-        let seenIntervention = try workspace.supervision()?.interventions?.last?.number ?? 0
-        for fault in try await supervisor.heal() { log("ended, because it was left behind: \(fault.text)") }
-        try await cancelWhenGracefulShutdown { try await supervisor.awaitHealth() }
-        return try Testbed(
-            supervisor: supervisor, topology: Nodes(of: workspace).topology, owner: nil,
-            isElsewhere: workspace.admin.processes == nil, seenIntervention: seenIntervention)
-    }
-
-    /// Stops and removes the testbed of an earlier run. Throws an error if the workspace has any other cluster.
-    private static func removeEarlier(in workspace: Workspace) async throws {
-        guard workspace.hasCluster else { return }
-        guard try isMarked(workspace) else {
-            throw Failure.configuration(
-                "the cluster in \(workspace.root) was not made by an experiment: give it another --dir")
-        }
-        try await workspace.remove()
-    }
-
-    /// This file has the name of the cluster that a testbed has made. No other one is ever removed.
-    private static func mark(_ workspace: Workspace) -> String { "\(workspace.root)/testbed" }
-
-    private static func isMarked(_ workspace: Workspace) throws -> Bool {
-        try FileStore.read(mark(workspace)) == workspace.state().cluster
-    }
-
-    // MARK: - Between experiments
-
-    /// Where people find the log of a node.
-    func log(of node: NodeID) -> String {
-        isElsewhere ? "the log on the machine of node \(node)" : workspace.logFile(node)
-    }
-
-    package func status() async throws -> ClusterStatus { try await supervisor.status() }
-
-    /// Stops all nodes and starts them again. Returns the seconds from their start until every shard has a leader.
-    package func restart() async throws -> Double {
-        try await supervisor.stopAll()
-        // This time is measured, so the usual limit does not apply.
-        return try await supervisor.up(timeout: .seconds(600)) / .seconds(1)
-    }
-
-    // MARK: - End
-
-    /// Shuts the nodes down cleanly if the cluster belongs to the testbed. Returns those that had to be killed.
-    @discardableResult
-    package func stop() async throws -> [NodeID] { isOwn ? try await supervisor.stopAll() : [] }
-
+    /// Shuts the nodes down for the audit, if they belong to the testbed.
+    func stopNodes(_ record: inout RunRecord, _ checks: Checks) async throws
+    /// Compares what the nodes have stored with the load's journal.
+    func audit(journal: String, _ record: inout RunRecord, _ checks: Checks) async throws
     /// Ends all faults, and all processes that belong to the testbed. Its files stay.
-    package func close() async {
-        owner?.cancel()
-        // Healing has a task of its own, because the caller's may be cancelled.
-        _ = await (owner ?? Task { _ = try await supervisor.heal() }).result
-    }
-
+    func close() async
     /// Closes the testbed, and removes a cluster that belongs to it.
-    package func remove() async {
-        await close()
-        // The files of a cluster that another command has stopped may belong to the next run by now.
-        guard case .failure(is CancellationError) = await owner?.result else { return }
-        Self.removeRunFiles(in: workspace)
-        await Self.purge(workspace)
+    func remove() async
+}
+
+extension Testbed {
+    package var workspace: Workspace { supervisor.workspace }
+    package var isDisposable: Bool { false }
+    package var remoteNodes: [NodeID] { [] }
+    package var isRemote: Bool { !remoteNodes.isEmpty }
+    package var conditions: [String: String] {
+        ["machine": Host.machine, "file system": FileSystem.of(workspace.root)?.type].compactMapValues { $0 }
     }
 
-    private static func removeRunFiles(in workspace: Workspace) {
-        for name in [runFiles.journal, runFiles.notifications, runFiles.backup] {
-            try? FileStore.removeAll("\(workspace.root)/\(name)")
+    package func require(_ scenario: Scenario) throws {}
+    package func survey() async throws -> ClusterStatus { try await workspace.survey() }
+    package func supervision() throws -> Supervision? { try workspace.supervision() }
+    package func children() throws -> [ChildStatus] { try supervision()?.children ?? [] }
+    package func log(of node: NodeID) -> String { workspace.logFile(node) }
+
+    package func poll(
+        every interval: Duration, _ clock: any RunClock, _ receive: @escaping StatusReceiver
+    ) -> Task<Void, Never> {
+        Task {
+            var (topology, text): (ClusterTopology, String?) = (self.topology, nil)
+            repeat {
+                // The file follows the map. It is too slow to parse it each time.
+                if case let now = FileStore.read(workspace.topologyFile), now != text {
+                    (topology, text) = ((try? workspace.topology()) ?? topology, now)
+                }
+                let time: Double = clock.now
+                if let status = try? await workspace.survey(topology) { receive(status, time) }
+            } while (try? await clock.sleep(for: interval)) != nil
         }
     }
 
-    private static func purge(_ workspace: Workspace) async {
-        // While the start waited for the lock, another command may have made a cluster here.
-        if workspace.hasCluster, (try? isMarked(workspace)) != true { return }
-        guard (try? await workspace.purge()) != nil else { return }
-        unlink(mark(workspace))
-        rmdir(workspace.root)
+    package func inject(_ fault: Fault, acceptsLoss: Bool) async throws -> ActiveFault {
+        try await supervisor.inject(fault, endsWithCaller: true, acceptsLoss: acceptsLoss)
     }
+    package func end(_ fault: ActiveFault) async throws { try await supervisor.end(fault) }
+    package func heal(_ numbers: [Int]) async throws -> [ActiveFault] { try await supervisor.heal(numbers) }
+    package func healAll(isInterrupted: Bool) async throws { _ = try await heal([]) }
+    package func stopNodes(_ record: inout RunRecord, _ checks: Checks) async throws {}
+
+    package func audit(journal: String, _ record: inout RunRecord, _ checks: Checks) async throws {
+        let isNotified: Bool = record.books != nil && record.scenario.subscribers?.areReading == true
+        record.audit = try await checks.perform("auditing the nodes' logs", for: .audit) { [workspace] in
+            try await workspace.audit(
+                journal: journal, notifications: isNotified ? workspace.runNotifications : nil, progress: $0)
+        }
+    }
+
+    /// Healing has a task of its own, because the caller's may be cancelled.
+    package func close() async { _ = await Task { try await heal([]) }.result }
+    package func remove() async { await close() }
+}
+
+/// The files of a run that are removed with an `OwnCluster`.
+extension Workspace {
+    package var runJournal: String { "\(root)/journal.jsonl" }
+    var runNotifications: String { "\(root)/notifications.jsonl" }
+    var runBackup: String { "\(root)/chaos-backup" }
 }

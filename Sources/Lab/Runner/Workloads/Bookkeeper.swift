@@ -1,7 +1,9 @@
+import ServiceLifecycle
 import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanClientCore
+import SuanpanScenarios
 import SuanpanSupervisor
 import SuanpanVerdicts
 import SuanpanWire
@@ -10,16 +12,34 @@ import SuanpanWorkspace
 import Synchronization
 
 /// Keeps the subscribers' journal and the banks' books during a run, and closes the books after it.
-final class Bookkeeper: Sendable {
-    private let testbed: Testbed
+final class Bookkeeper: Workload, Sendable {
+    private let scenario: Scenario
+    private let testbed: any Testbed
     private let journal: FeedJournal
     private let books = Mutex(BankBooks())
     /// How far each bureau is notified.
     private let cursors = Mutex<[Int: [ShardID: (Epoch, Ordinal)]]>([:])
 
-    init(_ testbed: Testbed) throws {
-        self.testbed = testbed
-        journal = try FeedJournal(path: testbed.notifications)
+    init(for scenario: Scenario, on testbed: any Testbed) throws {
+        (self.scenario, self.testbed) = (scenario, testbed)
+        journal = try FeedJournal(path: testbed.workspace.runNotifications)
+    }
+
+    private var bureaus: Int { scenario.subscribers.map { $0.areReading ? $0.count : 0 } ?? 0 }
+
+    /// Subscribers that catch up with stored payments would disturb the baseline.
+    func start() async throws {
+        guard scenario.load.stored != nil else { return }
+        try await cancelWhenGracefulShutdown { try await self.awaitBureaus(for: 10 * Run.timeout) }
+    }
+
+    /// The books stay open if some payment may still be open.
+    func check(_ record: inout RunRecord, _ checks: Checks) async throws {
+        if checks.mayPerform(.books, after: record), record.unknown == 0 {
+            record.books = try await checks.perform("closing the books", for: .books) { try await self.close($0) }
+        } else if !record.isCutOff {
+            _ = try await checks.perform("keeping the notifications", for: nil) { await self.abandon($0) }
+        }
     }
 
     func receive(_ part: NotificationBatch, at bureau: Int, for participants: ParticipantSet) {
@@ -30,20 +50,21 @@ final class Bookkeeper: Sendable {
     }
 
     /// Waits until the bureaus are notified of everything that is decided now, or until the time is over.
-    func awaitBureaus(_ count: Int, for seconds: Double) async throws {
+    private func awaitBureaus(for seconds: Double) async throws {
         let client = try testbed.workspace.admin.asOperator()
         defer { client.close() }
         let shards = try await client.windowStatuses().compactMap(\.reply)
         try await waitUntil(for: .seconds(seconds)) {
             let seen = cursors.withLock { $0 }
-            return (0..<count).allSatisfy { one in
+            return (0..<bureaus).allSatisfy { one in
                 shards.allSatisfy { (seen[one]?[$0.shard] ?? (Epoch.zero, Ordinal.zero)) >= ($0.epoch, $0.next) }
             }
         }
     }
 
     /// Cuts off the last window, and compares. Call it when every payment has its outcome.
-    func close(bureaus: Int, settles: Bool, progress: @escaping Checks.Progress) async throws -> BookCheck {
+    private func close(_ progress: @escaping Checks.Progress) async throws -> BookCheck {
+        let settles: Bool = scenario.windows != nil
         let client = try testbed.workspace.admin.asOperator()
         defer { client.close() }
         var check = BookCheck()
@@ -55,7 +76,7 @@ final class Bookkeeper: Sendable {
             return shards.count { (settles ? $0.windows.settled : $0.closed) >= last } == testbed.topology.shardCount
         }
         // If a bureau does not catch up, the audit names what it lacks.
-        try await awaitBureaus(bureaus, for: Run.timeout)
+        try await awaitBureaus(for: Run.timeout)
         try await writeJournal(progress)
         guard isDone else {
             check.errors[.settlement] = "window \(last) was not \(settles ? "settled" : "closed") in time"

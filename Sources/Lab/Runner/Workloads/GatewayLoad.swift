@@ -128,7 +128,7 @@ package actor GatewayLoad {
     }
 
     /// The payments that were due since the clock began.
-    func waits(on clock: RunClock) -> [GatewayWait] {
+    func waits(on clock: any RunClock) -> [GatewayWait] {
         timings.filter { $0.due >= clock.start }.map {
             GatewayWait(due: clock.seconds(at: $0.due), end: $0.end.map(clock.seconds) ?? clock.now, cause: $0.cause)
         }

@@ -25,7 +25,7 @@ struct ProgramLedger {
 
     var payments: [ProgramRecord.Payment] { entries.values.map(\.payment).sorted { $0.time < $1.time } }
 
-    mutating func add(_ batch: EventBatch, _ clock: RunClock) {
+    mutating func add(_ batch: EventBatch, _ clock: any RunClock) {
         cursor = batch.cursor
         if let lost = batch.lostAfter {
             for (id, entry) in entries where entry.shard == batch.shard && entry.payment.time > clock.seconds(at: lost)

@@ -22,7 +22,7 @@ import SuanpanWorkspace
 ///
 /// start ──▶ first sign of life ──▶ traps ──▶ faults ──▶ calm, until a bank has caught up ──▶ SIGTERM ──▶ grace time
 /// ```
-package actor ProgramRun {
+package actor ProgramRun: Workload {
     package struct Settings: Sendable {
         let command: [String]
         /// An absolute path, because the program may change its directory.
@@ -34,16 +34,7 @@ package actor ProgramRun {
         }
     }
 
-    enum State {
-        case starting
-        /// It works, and has traps ahead.
-        case trapped
-        case active
-        /// It has ended, or has given no sign of life in time.
-        case gone
-    }
-
-    /// What `prepare` has made.
+    /// What `start` has made.
     struct Setup {
         var environment: ProgramEnvironment
         let traffic: OrdinaryDay
@@ -76,7 +67,7 @@ package actor ProgramRun {
     var traps: TrapRecord
     var setup: Setup?
     private(set) var ledger: ProgramLedger?
-    private(set) var clock = RunClock()
+    private(set) var clock: any RunClock = SystemClock()
     private var process, subscription, sending, following: Task<Void, any Error>?
     /// Whether the run still pays the program, and still asks for its authorisation.
     private var isSending = true
@@ -92,14 +83,14 @@ package actor ProgramRun {
     /// The payments of traps that are still on their way, and when they arrive at the latest.
     var latePayments: [(record: Instruction, due: Double)] = []
 
-    init(_ settings: Settings, traps: Scenario.Traps?, on testbed: Testbed) throws {
+    init(_ settings: Settings, traps: Scenario.Traps?, on testbed: any Testbed) throws {
         self.settings = settings
         workspace = testbed.workspace
         program = try UserProgram(settings.command)
         record = ProgramRecord(command: settings.command, participants: [])
         // The next day would stay open in a cluster that others use too.
         let planned = Trap.allCases.filter {
-            $0.isCrash ? traps?.crashes == true : ![.newDay, .sameReference].contains($0) || testbed.isOwn
+            $0.isCrash ? traps?.crashes == true : ![.newDay, .sameReference].contains($0) || testbed.isDisposable
         }
         self.traps = TrapRecord(planned: traps == nil ? [] : planned)
         trapTime = traps?.seconds ?? 0
@@ -118,7 +109,7 @@ package actor ProgramRun {
     }
 
     /// Admits five new banks. So no id or event of an earlier run on the same cluster gets in the program's way.
-    func prepare() async throws {
+    package func start() async throws {
         let reader = try workspace.admin.asOperator()
         defer { reader.close() }
         let taken = try await GatewayParticipants(workspace).now.union(reader.allParticipants().map(\.id))
@@ -146,12 +137,22 @@ package actor ProgramRun {
         if traps.planned.contains(.backlog) { try await payBacklog() }
     }
 
-    /// Starts the program, unless that has been done.
-    func start(_ clock: RunClock) {
+    package nonisolated var delaysFaults: Bool { true }
+
+    package func begin(_: RunRecord, _ clock: any RunClock) { self.clock = clock }
+
+    /// The first call starts the program, when the faults at 0 are in place. The other faults wait for its first sign of
+    /// life, and for its traps.
+    package func advance(_: RunRecord) -> WorkloadState {
+        launch()
+        let now: WorkloadState = state
+        return now == .active && awaitsTraps ? .starting : now
+    }
+
+    private func launch() {
         guard process == nil, let setup, let cursor = ledger?.cursor else { return }
-        self.clock = clock
         settings.log("the program starts, as participant \(record.participants[0])")
-        subscription = Task {
+        subscription = Task { [clock] in
             for try await batch in setup.client.events(filter: .all, from: cursor) { ledger?.add(batch, clock) }
         }
         sending = Task { try await payProgram(setup) }
@@ -180,18 +181,22 @@ package actor ProgramRun {
 
     var hasBooked: Bool { journalLines.contains { $0.contains("\"booking\"") } }
 
-    var state: State {
+    var state: WorkloadState {
         if !hasBegun, ledger?.hasActivity == true || hasBooked {
             hasBegun = true
             record.began = clock.now
         }
         if hasEnded { return .gone }
         guard hasBegun else { return clock.now > ProgramRecord.grace ? .gone : .starting }
-        return awaitsTraps ? .trapped : .active
+        return .active
     }
 
-    /// Ends the program, and returns all that the verdict needs. Call it after the last fault.
-    func finish(after run: RunRecord) async throws -> ProgramRecord {
+    package nonisolated func check(_ run: inout RunRecord, _ checks: Checks) async throws {
+        run.program = try await finish(after: run)
+    }
+
+    /// Ends the program, and returns all that the verdict needs.
+    private func finish(after run: RunRecord) async throws -> ProgramRecord {
         record.isComplete = false
         guard !run.isCutOff, run.lastingOutage == nil else { return snapshot }
         do {
@@ -203,7 +208,7 @@ package actor ProgramRun {
     }
 
     /// Ends whatever still runs.
-    func stop() async {
+    package func stop() async {
         for task in [process, subscription, sending, following] { task?.cancel() }
         _ = await process?.result
         _ = await following?.result

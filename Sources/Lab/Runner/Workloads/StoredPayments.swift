@@ -1,3 +1,4 @@
+import ServiceLifecycle
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanCommandSupport
@@ -6,20 +7,36 @@ import SuanpanWorkload
 import SuanpanWorkspace
 
 /// The payments that a cluster gets before its load, and the first answers to a sample of them.
-struct StoredPayments {
+final class StoredPayments: Workload {
     /// The sample is spread over so many parts of the payments, and has so many of each.
     private static let parts = 20
     private static let sampled = 500
 
     private let workspace: Workspace
-    private let identity: ClientIdentity
-    private var sample: [(payment: Instruction, decision: Decision)] = []
+    private let count: Int
+    private var sample: Sample = []
+
+    private typealias Sample = [(payment: Instruction, decision: Decision)]
+
+    init(count: Int, in workspace: Workspace) { (self.count, self.workspace) = (count, workspace) }
+
+    func start() async throws {
+        sample = try await cancelWhenGracefulShutdown { [count, workspace] in try await Self.store(count, in: workspace)
+        }
+    }
+
+    func check(_ record: inout RunRecord, _ checks: Checks) async throws {
+        guard checks.mayPerform(.repeats, after: record) else { return }
+        record.repeats = try await checks.perform("repeating stored payments", for: .repeats) { [sample, workspace] _ in
+            try await Self.sendAgain(sample, in: workspace)
+        }
+    }
 
     /// Returns when all payments are accepted.
-    init(count: Int, in workspace: Workspace) async throws {
-        let population = Population.generate(count: Testbed.participants)
-        self.workspace = workspace
-        identity = try Access.bureau(for: [population.instructing[0].participant], workspace)
+    private static func store(_ count: Int, in workspace: Workspace) async throws -> Sample {
+        var sample: Sample = []
+        let population = Population.generate(count: OwnCluster.participants)
+        let identity = try Access.bureau(for: [population.instructing[0].participant], workspace)
         let client = try SuanpanClient(topology: try workspace.topology(), identities: [identity])
         defer { client.close() }
         let payments = NumberedPayments(population, day: try await client.payableDay(of: ShardID(1)), ascending: 0..<0)
@@ -42,10 +59,12 @@ struct StoredPayments {
                 throw Failure(.experiment, "a payment to be stored was not accepted: \(counts.lastOther)")
             }
         }
+        return sample
     }
 
     /// Sends the sample again, to the nodes that the cluster has now.
-    func sendAgain() async throws -> RunRecord.Repeats {
+    private static func sendAgain(_ sample: Sample, in workspace: Workspace) async throws -> RunRecord.Repeats {
+        let identity = try Access.bureau(for: sample.prefix(1).map(\.payment.id.instructing), workspace)
         let client = try SuanpanClient(topology: try workspace.topology(), identities: [identity])
         defer { client.close() }
         var same = 0

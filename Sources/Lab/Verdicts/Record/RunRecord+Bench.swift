@@ -6,7 +6,9 @@ import SuanpanWorkload
 /// The figures of the benchmark. They follow from the `RunRecord` alone.
 extension RunRecord {
     /// Divides a sum by the number of payments that were decided in the measured time.
-    package func perPayment(_ sum: UInt64) -> Double { load.decidedInTime == 0 ? 0 : Double(sum) / Double(load.decidedInTime) }
+    package func perPayment(_ sum: UInt64) -> Double {
+        load.decidedInTime == 0 ? 0 : Double(sum) / Double(load.decidedInTime)
+    }
 
     /// Adds up a figure of the processes whose names begin so: `node`, `bank` or `load`.
     package func sum(_ figure: KeyPath<ProcessUse, UInt64>, of prefix: String = "") -> UInt64 {

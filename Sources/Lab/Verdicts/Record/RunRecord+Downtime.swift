@@ -12,7 +12,9 @@ extension RunRecord.Fault {
         package var isOver = false
         package init(of node: NodeID) { self.node = node }
 
-        package var text: String { "node \(node) was \(isOver ? "down for" : "still down after") \(Fixed(seconds, 1)) s" }
+        package var text: String {
+            "node \(node) was \(isOver ? "down for" : "still down after") \(Fixed(seconds, 1)) s"
+        }
     }
 
     /// Takes a status that was polled after the kill. The fault ends when the last of its nodes responds.

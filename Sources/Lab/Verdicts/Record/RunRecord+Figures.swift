@@ -11,7 +11,9 @@ package struct RunFigure: Sendable {
     package let text: @Sendable (Double) -> String
 
     /// `nil` if the run has not measured it.
-    package init?(_ name: String, _ value: Double?, _ aim: Change.Aim = .low, _ text: @escaping @Sendable (Double) -> String) {
+    package init?(
+        _ name: String, _ value: Double?, _ aim: Change.Aim = .low, _ text: @escaping @Sendable (Double) -> String
+    ) {
         guard let value else { return nil }
         self.name = name
         self.value = value

@@ -1,6 +1,7 @@
 import ServiceLifecycle
 import SuanpanAdmin
 import SuanpanAudit
+import SuanpanClearingModel
 import SuanpanClient
 import SuanpanCommandSupport
 import SuanpanFiles
@@ -9,28 +10,41 @@ import SuanpanText
 import SuanpanVerdicts
 import SuanpanWorkspace
 
-/// The audit of a cluster whose disks are on other machines.
-extension Checks {
+/// A cluster whose nodes run on other machines. `Scenario.fitted(toElsewhere:)` says which scenarios it can run.
+struct RemoteCluster: Testbed {
+    let supervisor: SupervisorClient
+    let topology: ClusterTopology
+    let seenIntervention: Int
+
+    var remoteNodes: [NodeID] { topology.nodes.map(\.id) }
+    var conditions: [String: String] { ["machine": "nodes on other machines, load on \(Host.machine)"] }
+
+    func log(of node: NodeID) -> String { "the log on the machine of node \(node)" }
+
     /// Takes a backup, and audits it with the journal. If there is no backup, the record says why.
-    func auditBackup(of workspace: Workspace, journal: String, into record: inout RunRecord) async throws {
-        guard !Task.isShuttingDownGracefully else { return omitted.append(.audit) }
+    func audit(journal: String, _ record: inout RunRecord, _ checks: Checks) async throws {
+        // The audit cannot tell the end of a backup from a loss, so the cluster is asked as well.
+        record.confirmation = try await checks.perform("querying the accepted payments", for: .queries) {
+            try await Confirmation(journal: journal, in: workspace, progress: $0)
+        }
+        guard !Task.isShuttingDownGracefully else { return checks.omitted.append(.audit) }
         // A backup has the cluster's secret, and people pass the folder of a run around.
         let temporary = Workspace.temporary()
         let folder = temporary.root
         do {
             record.audit = try await temporary.removing {
-                let states = try await perform("taking a backup of the cluster", for: .audit) {
+                let states = try await checks.perform("taking a backup of the cluster", for: .audit) {
                     try await workspace.backUp(into: folder, progress: $0)
                 }
                 guard let states else { return nil }
-                return try await perform("auditing the backup", for: .audit) {
+                return try await checks.perform("auditing the backup", for: .audit) {
                     try await workspace.audit(backup: folder, states: states, journal: journal, progress: $0)
                 }
             }
         } catch let failure as Failure {
             record.whyNoBackup = failure.message
             // These are limits of this machine. Any other reason casts doubt on the cluster.
-            if ![.certificate, .nodeRefused, .file].contains(failure.code) { omitted.append(.audit) }
+            if ![.certificate, .nodeRefused, .file].contains(failure.code) { checks.omitted.append(.audit) }
         }
     }
 }

@@ -11,9 +11,12 @@ import Synchronization
 
 /// A step that adds, decommissions or rebalances nodes, or performs a disaster recovery. It has its own task, so that
 /// faults can begin and end meanwhile.
-struct RunningChange {
+final class MapChangeDriver: FaultDriver {
+    /// How many seconds the moves may make no progress.
+    private static let stallLimit: Double = 2 * Run.timeout
+
     /// What the task has seen.
-    struct State {
+    private struct State {
         /// The nodes that the step adds. `nil` = the cluster has not taken the change yet.
         var added: [TopologyNode]?
         var progress: GrowthProgress?
@@ -27,17 +30,19 @@ struct RunningChange {
         let state = Mutex(State())
     }
 
-    var record: RunRecord.Fault
-    /// Whether the step has ended, has failed, or was given up.
-    var isOver = false
+    private(set) var record: RunRecord.Fault
+    private(set) var isOver: Bool = false { didSet { run.moves -= 1 } }
+    var claimedNodes: [NodeID] { record.nodes }
+    private let run: RunContext
     private let shared = Shared()
     private let task: Task<Void, Never>
+    /// When the workloads have last read the nodes that are leaving.
+    private var saved: Double = -.infinity
 
-    /// `nil` if the step is a fault.
-    ///
-    /// - Parameter step: it must name its nodes (`Fault.fixed`).
-    init?(_ step: Scenario.Step, _ status: ClusterStatus, in testbed: Testbed, _ clock: RunClock) {
-        let workspace = testbed.workspace
+    init(_ step: Scenario.Step, _ status: ClusterStatus, _ run: RunContext) {
+        self.run = run
+        run.moves += 1
+        let workspace = run.testbed.workspace
         let nodes = step.fault.fixedNodes(of: status.nodes.map(\.id))
         let work: @Sendable (Shared) async throws -> Int
         let text: String
@@ -57,13 +62,13 @@ struct RunningChange {
             work = { try await Self.carryOut(.upgrade, workspace, $0) }
             text = step.fault.kind.noun
         case .recover(let fromBackup):
-            work = { try await Self.recover(workspace, from: fromBackup ? testbed.backup : nil, $0) }
+            work = { try await Self.recover(workspace, from: fromBackup ? workspace.runBackup : nil, $0) }
             text = "recovery from the \(fromBackup ? "backup" : "remaining replicas")"
-        default: return nil
+        default: preconditionFailure("'\(step.fault.kind.name)' changes no map")
         }
         record = RunRecord.Fault(
             number: step.number, kind: step.fault.kind, text: text, mechanism: "cluster map", nodes: nodes,
-            begin: clock.now)
+            begin: run.clock.now)
         task = Task { [shared] in
             let moved: Result<Int, any Error>
             do { moved = .success(try await work(shared)) } catch {
@@ -71,6 +76,63 @@ struct RunningChange {
             }
             shared.state.withLock { $0.end = (Clocks.monotonic(), moved) }
         }
+    }
+
+    /// The step ends by itself.
+    func end() -> FaultEvent? { nil }
+    /// This ends only the wait. The cluster continues the moves.
+    func cancel() { task.cancel() }
+    func awaitCancellation() async { await task.value }
+
+    func watch(_ sample: ClusterSampler.Sample, claimed: [NodeID]) async -> FaultEvent? {
+        guard !isOver else { return nil }
+        let (clock, state): (any RunClock, State) = (run.clock, shared.state.withLock { $0 })
+        // Nobody knows when a leaving node is dropped.
+        if record.kind == .decommission, clock.now > saved + 1 {
+            saved = clock.now
+            await run.save(record.nodes, sample.status)
+        }
+        for node in state.added ?? [] where !run.record.nodes.contains(where: { $0.id == node.id }) {
+            var new = RunRecord.Node(id: node.id, city: node.city)
+            new.joined = record.begin
+            run.record.nodes.append(new)
+            record.nodes.append(new.id)
+        }
+        switch state.end {
+        case (let moment, .success(let moved))?: return succeed(at: clock.seconds(at: moment), moved: moved)
+        case (_, .failure(let error))? where state.added == nil:
+            (isOver, record.failure) = (true, "\(error)")
+            return .refused
+        case (_, .failure(let error))?: return fail("did not finish: \(error)")
+        case nil
+        where clock.now - max(clock.seconds(at: max(state.advanced, clock.start)), clock.resumed) > Self.stallLimit:
+            cancel()
+            await awaitCancellation()
+            let why: String = state.progress?.text ?? "the directory does not reply"
+            return fail("made no progress for \(Int(Self.stallLimit)) s: \(why)")
+        case nil: return nil
+        }
+    }
+
+    private func succeed(at time: Double, moved: Int) -> FaultEvent {
+        (isOver, record.end, record.caughtUp) = (true, time, time)
+        if !record.nodes.isEmpty {
+            record.evidence.append("\(record.nodes.named) \(record.kind == .addNode ? "joined" : "left")")
+        }
+        if record.kind == .recover { record.evidence.append("a new epoch began, and its difference was settled") }
+        if record.kind == .upgrade { record.evidence.append("the new version is active") }
+        if moved > 0 { record.evidence.append("\(moved.counted("replica")) moved") }
+        for (index, node) in run.record.nodes.enumerated() where record.kind == .decommission {
+            if record.nodes.contains(node.id) { run.record.nodes[index].left = time }
+        }
+        return .recovered(notBefore: 0)
+    }
+
+    private func fail(_ what: String) -> FaultEvent {
+        isOver = true
+        record.evidence.append("map changed")
+        if !run.record.scenario.mayStop { run.record.failures.append("fault \(record.number) \(what)") }
+        return .failed("fault \(record.number) did not finish")
     }
 
     private static func recover(_ workspace: Workspace, from backup: String?, _ shared: Shared) async throws -> Int {
@@ -105,13 +167,5 @@ struct RunningChange {
         return after.map.topology.placements.reduce(0) { sum, placement in
             sum + placement.nodes.count { !plan.before.wanted(placement.shard).contains($0) }
         }
-    }
-
-    var state: State { shared.state.withLock { $0 } }
-
-    /// Ends the wait. The cluster continues the moves.
-    func cancel() async {
-        task.cancel()
-        await task.value
     }
 }

@@ -4,31 +4,33 @@ import SuanpanSupervisor
 import SuanpanVerdicts
 
 /// Measures what the processes of a testbed, this process and the whole machine use.
-struct RunMeter {
-    private let testbed: Testbed
+final class RunMeter: Workload {
+    private let testbed: any Testbed
     /// The first and the newest reading of each process. A node that starts again is another process.
     private var readings: [(name: String, pid: Int32, first: ProcessUse, last: ProcessUse)] = []
     private var own = ProcessUse()
     private var host = HostReading()
     private var throttledSeconds = 0.0
 
-    init(_ testbed: Testbed) {
-        self.testbed = testbed
-    }
+    init(_ testbed: any Testbed) { self.testbed = testbed }
 
-    mutating func begin() async throws {
+    func begin(_: RunRecord, _ clock: any RunClock) async throws {
         own = .own
         host = HostReading()
-        await read(try await testbed.supervisor.children())
+        await read(try testbed.children())
         for position in readings.indices { readings[position].first = readings[position].last }
         throttledSeconds = try await throttledSoFar()
     }
 
-    mutating func read(_ children: [ChildStatus]) async {
+    func save(_ nodes: [NodeID], _ status: ClusterStatus) async {
+        await read((try? testbed.children())?.filter { $0.node.map(nodes.contains) ?? true } ?? [])
+    }
+
+    private func read(_ children: [ChildStatus]) async {
         let awake = children.filter { $0.isRunning && !$0.isPaused }.compactMap(\.node)
         let nodes = try? Nodes(of: testbed.workspace)
-        let pages = await nodes?.metrics(of: testbed.isElsewhere ? nil : awake) ?? [:]
-        if testbed.isElsewhere { for (node, page) in pages { read(node, ProcessUse(metrics: page)) } }
+        let pages = await nodes?.metrics(of: awake + testbed.remoteNodes) ?? [:]
+        for (node, page) in pages where !awake.contains(node) { read(node, ProcessUse(metrics: page)) }
         for child in children where child.isRunning {
             guard var use = ProcessUse.of(child.pid) else { continue }
             let earlier = readings.firstIndex { $0.pid == child.pid }
@@ -44,7 +46,7 @@ struct RunMeter {
     }
 
     /// Notes the resource use of a node on another machine. Counters that have fallen mean that it has restarted.
-    private mutating func read(_ node: NodeID, _ use: ProcessUse) {
+    private func read(_ node: NodeID, _ use: ProcessUse) {
         let name = Child.node(node).name
         guard let earlier = readings.lastIndex(where: { $0.name == name }),
             readings[earlier].last.cpu.total <= use.cpu.total
@@ -52,10 +54,10 @@ struct RunMeter {
         readings[earlier].last = use
     }
 
-    mutating func end(into record: inout RunRecord) async throws {
+    func end(_ record: inout RunRecord) async throws {
         record.host = HostReading().time(since: host)
         var used = ["load": ProcessUse.own - own]
-        await read(try await testbed.supervisor.children())
+        await read(try testbed.children())
         for one in readings { used[one.name] = (used[one.name] ?? ProcessUse()) + (one.last - one.first) }
         record.processes = used
         // A node that has left takes its part with it.
@@ -64,6 +66,6 @@ struct RunMeter {
 
     /// A survey is enough. The whole status would also decode the central bank's books, within the measured time.
     private func throttledSoFar() async throws -> Double {
-        try await testbed.workspace.survey().cpuLimit?.throttledSeconds ?? 0
+        try await testbed.survey().cpuLimit?.throttledSeconds ?? 0
     }
 }

@@ -1,0 +1,87 @@
+import SuanpanAdmin
+import SuanpanClearingModel
+import SuanpanClient
+import SuanpanFiles
+import SuanpanScenarios
+import SuanpanSupervisor
+import SuanpanVerdicts
+import SuanpanWorkspace
+
+/// The simulated banks. They have processes of their own, so that their CPU time stands apart, and they can fail.
+final class SimulatedBanks: Workload {
+    private let banks: Scenario.Banks
+    private let failing: [String]
+    private let testbed: any Testbed
+    private var started: [String] = []
+
+    /// - Parameter failing: the banks that the scenario fails one by one.
+    init(_ banks: Scenario.Banks, failing: [ParticipantID], on testbed: any Testbed) {
+        (self.banks, self.failing, self.testbed) = (banks, failing.map(\.description), testbed)
+    }
+
+    func start() async throws {
+        let hasBanks: Bool = try testbed.workspace.state().hasBanks && !testbed.isRemote
+        guard testbed.isDisposable || !hasBanks else { return }
+        let options: [String] = banks == .instant ? ["--latency", "0", "--decline", "0", "--bookings"] : []
+        let others: [String] = options + (failing.isEmpty ? [] : ["--except", failing.joined(separator: ",")])
+        // The cluster's own banks are the usual ones. Others take their place.
+        let children: [Child] =
+            (others.isEmpty && hasBanks ? [] : [.banks(others)])
+            + failing.map { .banks(name: "bank-\($0)", options + ["--participants", $0]) }
+        for child in children {
+            started.append(child.name)
+            try await testbed.supervisor.start(child)
+        }
+    }
+
+    /// If this fails, the supervisor has ended, and its children with it.
+    func stop() async { for name in started { try? await testbed.supervisor.stop(name) } }
+}
+
+/// A schedule of windows, and the process that settles them.
+final class SettlementAgent: Workload {
+    private static let child: Child = Child(name: "settle", arguments: ["settle", "--follow"])
+    private let seconds: Int
+    private let testbed: any Testbed
+    /// The time since the schedule began.
+    private var scheduled: SystemClock?
+
+    init(everySeconds seconds: Int, on testbed: any Testbed) { (self.seconds, self.testbed) = (seconds, testbed) }
+
+    func start() async throws {
+        let client: SuanpanClient = try testbed.workspace.admin.asOperator()
+        defer { client.close() }
+        _ = try await client.windows(.schedule(seconds: UInt32(seconds)))
+        scheduled = SystemClock()
+        try await testbed.supervisor.start(Self.child)
+    }
+
+    func windows() async throws -> RunRecord.Windows {
+        let client: SuanpanClient = try testbed.workspace.admin.asRegulator()
+        defer { client.close() }
+        let state = try await client.windows()
+        return RunRecord.Windows(seconds: scheduled?.now ?? 0, settled: state.settled, open: state.open)
+    }
+
+    func check(_ record: inout RunRecord, _ checks: Checks) async throws {
+        if record.lastingOutage == nil, !record.isCutOff { record.windows = try await windows() }
+    }
+
+    func stop() async { if scheduled != nil { try? await testbed.supervisor.stop(Self.child.name) } }
+}
+
+/// The continuous backup that a step recovers from. If it fails, the restore says what it lacks.
+final class RunBackup: Workload {
+    private let workspace: Workspace
+    private var task: Task<Void, any Error>?
+
+    init(_ workspace: Workspace) { self.workspace = workspace }
+
+    func begin(_: RunRecord, _ clock: any RunClock) throws {
+        try FileStore.removeAll(workspace.runBackup)
+        task = Task { [workspace] in try await BackupService(workspace, target: workspace.runBackup).run { _ in } }
+    }
+
+    func end(_ record: inout RunRecord) { stop() }
+    func stop() { task?.cancel() }
+}
