@@ -116,8 +116,8 @@ struct CaseTests {
         }
     }
 
-    @Test(arguments: [1, 2, 3, 50], [false, true])
-    func eachCaseIsFoundAndClosedAlone(count: Int, isIndented: Bool) async throws {
+    @Test(arguments: [1, 2, 50], ["ours", "indented", "reversed", "a case a line"])
+    func eachCaseIsFoundAndClosedAlone(count: Int, layout: String) async throws {
         try await withArchiveFolder { folder in
             let desk = try await Desk(folder)
             try await desk.openCases(count)
@@ -125,11 +125,12 @@ struct CaseTests {
             let reason = #"},{"account":"0x1","isProvisional":true}]"#
             _ = try archive.closeCase((count + 1) / 2, reason: reason, at: .zero)
             let all = try JSONDecoder().decode([Case].self, from: Data(contentsOf: file))
-            if isIndented {
-                let encoder = JSONEncoder()
-                encoder.outputFormatting = .prettyPrinted
-                try encoder.encode(all).write(to: file)
-            }
+            let encoder = JSONEncoder()
+            encoder.outputFormatting = layout == "indented" ? .prettyPrinted : .sortedKeys
+            let texts = try all.map { String(decoding: try encoder.encode($0), as: UTF8.self) }
+            let list = (layout == "reversed" ? texts.reversed() : texts).joined(
+                separator: layout == "reversed" ? "," : ",\n")
+            if layout != "ours" { try Data("[\(list)]\n".utf8).write(to: file) }
             #expect(try (1...count).map(archive.findCase) == all)
             #expect(all.flatMap(\.closures).map(\.reason) == [reason])
             for number in [.min, 0, count + 1, .max] { #expect(throws: Failure.self) { try archive.findCase(number) } }

@@ -10,7 +10,7 @@ import SuanpanWire
 
 struct ParticipantsReservations: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "reservations", abstract: "Show or cancel the open reservations of a debtor.",
+        commandName: "reservations", abstract: "Show or cancel the reservations of a debtor's funds.",
         discussion: """
             --cancel voids the reservations that wait for the creditor's authorisation, with the operator's \
             certificate. Those that wait for the debtor's own authorisation stay: it can decline them.

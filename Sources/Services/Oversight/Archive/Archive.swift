@@ -99,7 +99,9 @@ package struct Archive: Sendable {
     /// The same archive, for a caller with many queries: its small parts are read once, now.
     package func mergingSmallParts() async throws -> Archive {
         var copy: Archive = self
-        copy.merged = try await MergedParts(parts, in: ArchiveFolder(folder), with: duckDB)
+        // Without room for the copy, queries only take longer. They report a part that is unreadable.
+        copy.merged = try? await MergedParts(parts, in: ArchiveFolder(folder), with: duckDB)
+        try Task.checkCancellation()
         return copy
     }
 

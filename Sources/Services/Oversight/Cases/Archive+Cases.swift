@@ -6,8 +6,7 @@ import SuanpanCommandSupport
 extension Archive {
     /// All cases, in the order of their numbers; `nil` = the archive was never checked.
     package func cases() throws -> [Case]? {
-        let file: CaseFile = try CaseFile(in: ArchiveFolder(folder))
-        return file.exists ? try file.entries().map(\.value) : nil
+        try CaseFile.read(in: ArchiveFolder(folder)) { $0.exists ? try $0.entries().map(\.value) : nil }
     }
 
     /// Says how far all rules have read. Without that, a short list of cases means nothing.
@@ -16,7 +15,9 @@ extension Archive {
             ?? "There was no full check of all rules yet."
     }
 
-    package func findCase(_ number: Int) throws -> Case { try CaseFile(in: ArchiveFolder(folder)).entry(number).value }
+    package func findCase(_ number: Int) throws -> Case {
+        try CaseFile.read(in: ArchiveFolder(folder)) { try $0.entry(number).value }
+    }
 
     package func closeCase(_ number: Int, reason: String, at time: WallTime) throws -> Case {
         try withLockedCases { file in
@@ -32,7 +33,8 @@ extension Archive {
     ///
     /// - Parameter readUntil: the time of the archive's last outcome.
     package func record(_ found: [(rule: Rule, alerts: [Alert])], readUntil: WallTime?) async throws -> [Case] {
-        let provisional: [String] = try scope == .all ? CaseFile(in: ArchiveFolder(folder)).provisionalPayments() : []
+        let provisional: [String] =
+            try scope == .all ? CaseFile.read(in: ArchiveFolder(folder)) { try $0.provisionalPayments() } : []
         let evidence = try await evidence(Set(found.flatMap(\.alerts).flatMap(\.payments) + provisional))
         let present = Set(try rules().map(\.name))
         let digests = Dictionary(found.map { ($0.rule.name, $0.rule.digest) }) { first, _ in first }
@@ -40,7 +42,7 @@ extension Archive {
             let accounts: Set<String>? = scope == .all ? nil : Set(found.flatMap(\.alerts).map(\.account))
             let entries: [CaseFile.Entry] = try file.entries(of: accounts)
             var cases: [Case] = entries.map(\.value)
-            var lastNumber: Int = try file.last(upTo: .max)?.value.number ?? 0
+            var lastNumber: Int = try file.lastNumber
             let wereOpen = Set(cases.filter { $0.status == .open }.map(\.number))
             var indices: [String: Int] = [:]
             for (index, one) in cases.enumerated() {
@@ -94,6 +96,6 @@ extension Archive {
         while flock(lock, LOCK_EX) != 0 {
             guard errno == EINTR else { throw files.failure("lock", "cases.lock", errno) }
         }
-        return try change(CaseFile(in: files))
+        return try CaseFile.read(in: files, change)
     }
 }

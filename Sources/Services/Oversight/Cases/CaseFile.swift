@@ -19,20 +19,23 @@ struct CaseFile {
     private var bytes: Data
     /// Whether the archive was ever checked.
     let exists: Bool
+    private var isNormalised: Bool = false
 
-    init(in folder: ArchiveFolder) throws {
-        self.folder = folder
-        exists = FileStore.exists(folder[Self.name])
-        bytes = Data("[]\n".utf8)
-        guard exists else { return }
-        guard let mapped = try? Data(contentsOf: URL(filePath: folder[Self.name]), options: .alwaysMapped) else {
-            throw folder.failure("read", Self.name, errno)
+    private struct ForeignLayout: Error {}
+
+    /// Passes the file to `body`. If another program has formatted or sorted it, all its cases are decoded first.
+    static func read<Value>(in folder: ArchiveFolder, _ body: (CaseFile) throws -> Value) throws -> Value {
+        var file: CaseFile = CaseFile(folder: folder, bytes: Data("[]\n".utf8), exists: FileStore.exists(folder[name]))
+        guard file.exists else { return try body(file) }
+        if let mapped = try? Data(contentsOf: URL(filePath: folder[name]), options: .alwaysMapped) {
+            file.bytes = mapped
+            let isFramed: Bool = file.start(from: 0) == 1 && mapped.suffix(3).elementsEqual("}]\n".utf8)
+            do { if isFramed { return try body(file) } } catch is ForeignLayout {}
         }
-        bytes = mapped
-        // Another program has formatted the file, or it is damaged.
-        if start(from: 0) != 1 || !bytes.suffix(3).elementsEqual("}]\n".utf8) {
-            bytes = Data(JSON.bytes(try folder.load([Case].self, from: Self.name) ?? []) + [UInt8(ascii: "\n")])
-        }
+        let all: [Case] = try folder.load([Case].self, from: name) ?? []
+        file.bytes = Data(JSON.bytes(all.sorted { $0.number < $1.number }) + [UInt8(ascii: "\n")])
+        file.isNormalised = true
+        return try body(file)
     }
 
     /// The offset of the array's closing bracket.
@@ -58,11 +61,11 @@ struct CaseFile {
 
     private func entry(in range: Range<Int>) throws -> Entry {
         if let value = try? JSON.decode(Case.self, from: bytes[range]) { return (range, value) }
-        throw Failure(.archive, "\(folder[Self.name]) is damaged: restore it from a backup")
+        throw ForeignLayout()
     }
 
     /// A binary search for the last case up to this number.
-    func last(upTo number: Int) throws -> Entry? {
+    private func last(upTo number: Int) throws -> Entry? {
         var found: Entry?
         var unsearched: Range<Int> = 0..<end
         while !unsearched.isEmpty {
@@ -82,7 +85,16 @@ struct CaseFile {
 
     func entry(_ number: Int) throws -> Entry {
         if let found = try last(upTo: number), found.value.number == number { return found }
+        if !isNormalised, number > 0, number <= ranges.count { throw ForeignLayout() }
         throw Failure(.notFound, "there is no case \(number): see 'suanpan oversight case list'")
+    }
+
+    var lastNumber: Int {
+        get throws {
+            let number: Int = try last(upTo: .max)?.value.number ?? 0
+            guard isNormalised || number == ranges.count else { throw ForeignLayout() }
+            return number
+        }
     }
 
     /// The cases of some accounts, in the order of their numbers; `nil` = of all accounts.
