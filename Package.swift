@@ -136,9 +136,8 @@ let sources: [Target] = [
         "Settlement", "Text", "Wire", "Workload", "Workspace"),
     coldLibrary(
         "Lab/Runner", imports: "Admin", "Audit", "ClearingModel", "ClientCore", "CommandSupport", "Configuration",
-        "Digests", "FX", "Faults", "Files", "GatewayModel", "GatewayStore", "HTTP", "Reports", "Scenarios",
-        "SuanpanClient", "Supervisor", "Text", "Verdicts", "Wire", "Workload", "Workspace", "NIOCore",
-        "ServiceLifecycle"),
+        "Digests", "FX", "Faults", "Files", "GatewayModel", "GatewayStore", "HTTP", "Scenarios", "SuanpanClient",
+        "Supervisor", "Text", "Verdicts", "Wire", "Workload", "Workspace", "NIOCore", "ServiceLifecycle"),
     coldLibrary(
         "Lab/Benchmarks", imports: "Admin", "ClearingModel", "CommandSupport", "Embedded", "Files", "HTTP", "Runner",
         "Scenarios", "SuanpanClient", "Supervisor", "Text", "Verdicts", "Wire", "Workload", "Workspace",
@@ -203,8 +202,9 @@ let tests: [Target] = [
         "Growth", "Ledger", "LogStore", "LogTestKit", "Meters", "Raft", "TestKit", "Wire"),
     test(
         "ExperimentsTests", imports: "Admin", "Audit", "Benchmarks", "Capacity", "ClearingModel", "CommandSupport",
-        "Configuration", "Experiments", "Faults", "Files", "Reports", "Runner", "Scenarios", "Settlement", "Supervisor",
-        "TestKit", "Text", "ToolTestKit", "Verdicts", "Wire", "Workload", "Workspace", "ServiceLifecycleTestKit"),
+        "Configuration", "Experiments", "Faults", "Files", "Reports", "Runner", "Scenarios", "Settlement",
+        "SuanpanClient", "Supervisor", "TestKit", "Text", "ToolTestKit", "Verdicts", "Wire", "Workload", "Workspace",
+        "ServiceLifecycleTestKit"),
     test(
         "FXTests", imports: "ClearingModel", "ClientCore", "FX", "GatewayStore", "Ledger", "SQL", "TestKit", "Text",
         "Wire"),

@@ -1,9 +1,7 @@
 import ServiceLifecycle
-import SuanpanClearingModel
 import SuanpanRunner
 import SuanpanScenarios
 import SuanpanText
-import SuanpanWorkspace
 
 /// A case of the benchmark that shows how the costs of one node grow with what it stores. It is no scenario: it has
 /// no journal and no audit, and it checks its conditions itself.

@@ -1,4 +1,3 @@
-import SuanpanClearingModel
 import SuanpanRunner
 
 /// How many payments one node takes within the SLO (docs/internals/tools.md#the-planner).

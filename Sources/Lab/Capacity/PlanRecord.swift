@@ -4,7 +4,6 @@ import SuanpanReports
 import SuanpanRunner
 import SuanpanText
 import SuanpanVerdicts
-import SuanpanWorkload
 
 /// Everything that a run of `suanpan plan` has measured. Advice and report are made from it alone, so
 /// `suanpan plan --from` can answer new questions without a cluster.

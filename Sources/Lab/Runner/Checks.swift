@@ -2,7 +2,6 @@ import Glibc
 import ServiceLifecycle
 import SuanpanCommandSupport
 import SuanpanVerdicts
-import SuanpanWorkspace
 import Synchronization
 
 /// Takes the steps that follow the load. Each may need minutes, so it shows progress, and an interruption ends it.

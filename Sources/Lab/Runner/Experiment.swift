@@ -1,7 +1,5 @@
 import ServiceLifecycle
 import SuanpanAdmin
-import SuanpanClearingModel
-import SuanpanCommandSupport
 import SuanpanScenarios
 import SuanpanVerdicts
 import SuanpanWorkload

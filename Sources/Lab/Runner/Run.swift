@@ -31,7 +31,7 @@ final class Run {
         self.context = context
         faults = FaultInjector(context)
         length = context.experiment.scenario.load.length
-        if context.workloads.all.contains(where: \.delaysFaults) { faults.timeline.origin = .infinity }
+        if context.workloads.pacer != nil { faults.timeline.origin = .infinity }
         if scenario.changesNodes { load.withState { $0.section = .baseline } }
     }
 
@@ -77,7 +77,7 @@ final class Run {
             case .end: faults.timeline.end(due.step.number)
             }
         }
-        await advanceWorkloads()
+        await advancePacer()
         try await watchNodes()
         try await reportSeconds()
         if let isOver = experiment.isOver, load[\.tenths.count] > seenTenths {
@@ -99,12 +99,11 @@ final class Run {
         return clock.now - origin >= length ?? 0 && load[\.accepted] >= scenario.load.payments ?? 0
     }
 
-    private func advanceWorkloads() async {
-        var states: [WorkloadState] = []
-        for workload in context.workloads.all { states.append(await workload.advance(context.record)) }
-        if faults.timeline.origin == .infinity, !states.contains(.starting) { faults.timeline.origin = clock.now }
+    private func advancePacer() async {
+        guard let state = await context.workloads.pacer?.advance() else { return }
+        if faults.timeline.origin == .infinity, state != .starting { faults.timeline.origin = clock.now }
         // Nobody pays any more.
-        if states.contains(.gone), !scenario.hasLoad { faults.cutShort() }
+        if state == .gone, !scenario.hasLoad { faults.cutShort() }
     }
 
     /// From now on, a payment is late if it takes over twice the baseline's median p99, and over 20 ms.

@@ -23,14 +23,14 @@ final class RunContext {
             experiment.scenario, nodes: status.nodes.map { .init(id: $0.id, city: $0.city) },
             shards: experiment.testbed.topology.shardCount)
         sampler = ClusterSampler(status)
-        do { clock = try await load.start() } catch {
+        do { clock = try await load.warmUp() } catch {
             await load.cancel()
             throw error
         }
         record.started = clock.wall.milliseconds
     }
 
-    /// Lets the workloads read what is lost if the processes of these nodes end now.
+    /// See `Workload.save`.
     func save(_ nodes: [NodeID], _ status: ClusterStatus) async {
         for workload in workloads.all { await workload.save(nodes, status) }
     }

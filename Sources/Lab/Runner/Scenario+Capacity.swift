@@ -1,9 +1,7 @@
 import SuanpanCommandSupport
-import SuanpanReports
 import SuanpanScenarios
 import SuanpanText
 import SuanpanVerdicts
-import SuanpanWorkload
 import SuanpanWorkspace
 
 extension Scenario {

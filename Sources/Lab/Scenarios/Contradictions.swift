@@ -1,4 +1,3 @@
-import SuanpanClearingModel
 import SuanpanFaults
 
 extension Scenario {

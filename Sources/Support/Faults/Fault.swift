@@ -271,3 +271,12 @@ package enum Fault: Codable, Hashable, Sendable {
         return targets
     }
 }
+
+extension Double {
+    /// Seconds as `800ms`, `5s` or `12.5s`.
+    package var timeText: String {
+        let seconds = rounded(places: 3)
+        if seconds < 1 { return "\(Int((seconds * 1_000).rounded()))ms" }
+        return seconds == seconds.rounded() ? "\(Int(seconds))s" : "\(seconds)s"
+    }
+}

@@ -1,6 +1,8 @@
 import SuanpanAdmin
 import SuanpanClearingModel
+import SuanpanClient
 import SuanpanCommandSupport
+import SuanpanConfiguration
 import SuanpanFaults
 import SuanpanRunner
 import SuanpanSupervisor
@@ -120,7 +122,7 @@ final class FakeCluster: Testbed, MainLoad, RunClock, @unchecked Sendable {
 
     func withState<Value: Sendable>(_ body: (inout LoadState) -> Value) -> Value { body(&load) }
 
-    func start() throws -> any RunClock {
+    func warmUp() throws -> any RunClock {
         try note("start load")
         return self
     }
@@ -134,7 +136,7 @@ final class FakeCluster: Testbed, MainLoad, RunClock, @unchecked Sendable {
 }
 
 /// A workload that only reports its steps to the cluster's `calls`.
-final class FakeWorkload: Workload {
+final class FakeWorkload: PacingWorkload {
     private let name: String
     private let cluster: FakeCluster
     /// The time until which it delays the faults.
@@ -142,11 +144,9 @@ final class FakeWorkload: Workload {
 
     init(_ name: String, _ cluster: FakeCluster) { (self.name, self.cluster) = (name, cluster) }
 
-    var delaysFaults: Bool { readyAt > 0 }
-
     func start() throws { try cluster.note("start \(name)") }
     func begin(_ record: RunRecord, _ clock: any RunClock) throws { try cluster.note("begin \(name)") }
-    func advance(_ record: RunRecord) -> WorkloadState { cluster.now < readyAt ? .starting : .active }
+    func advance() -> WorkloadState { cluster.now < readyAt ? .starting : .active }
     func end(_ record: inout RunRecord) throws { try cluster.note("end \(name)") }
     func check(_ record: inout RunRecord, _ checks: Checks) throws { try cluster.note("check \(name)") }
     func stop() { try? cluster.note("stop \(name)") }

@@ -28,7 +28,8 @@ struct WholeRunTests {
         let text = "version: 1\nname: fake\nload: {rate: 300, steady: 1s}\nfaults: [\(faults)]"
         var experiment = Experiment(try ScenarioFile.read(text, file: "fake.yaml"), on: cluster)
         experiment.journal = "/nonexistent/journal"
-        return try await experiment.run(cluster, beside: Workloads([FakeWorkload("banks", cluster), payer]))
+        return try await experiment.run(
+            cluster, beside: Workloads([FakeWorkload("banks", cluster), payer], pacer: payer))
     }
 
     private func times(_ run: RunRecord) -> [[Double?]] { run.faults.map { [$0.begin, $0.end, $0.caughtUp] } }

@@ -1,7 +1,6 @@
 import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanSupervisor
-import SuanpanWorkspace
 
 /// A step with the user's commands. The supervisor executes none of them. It only notes the fault, and lets the named
 /// nodes run again when it ends.
@@ -63,8 +62,10 @@ final class CommandFault: InjectedFault {
             return try await super.watch(sample, claimed: claimed)
         }
         noteUndoing()
+        // The user must see a command's failure even if the supervisor fails too.
+        try await run.experiment.progress(.ended(record))
         if record.end != nil { try await undo() }
-        return .ended
+        return nil
     }
 
     /// Takes the states of the named nodes as evidence. Any other node that goes down fails the run.

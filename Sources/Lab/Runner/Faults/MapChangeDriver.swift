@@ -97,6 +97,7 @@ final class MapChangeDriver: FaultDriver {
             new.joined = record.begin
             run.record.nodes.append(new)
             record.nodes.append(new.id)
+            await run.save([new.id], sample.status)
         }
         switch state.end {
         case (let moment, .success(let moved))?: return succeed(at: clock.seconds(at: moment), moved: moved)

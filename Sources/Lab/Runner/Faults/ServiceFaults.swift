@@ -2,7 +2,6 @@ import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanSupervisor
 import SuanpanText
-import SuanpanWorkspace
 
 /// A fault outside the nodes. It is enough for a kill or a pause of a gateway.
 class ServiceFault: InjectedFault {

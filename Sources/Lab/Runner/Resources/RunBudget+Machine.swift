@@ -1,5 +1,4 @@
 import Glibc
-import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanConfiguration
 import SuanpanFiles

@@ -2,7 +2,6 @@ import ServiceLifecycle
 import SuanpanAdmin
 import SuanpanAudit
 import SuanpanClearingModel
-import SuanpanClient
 import SuanpanCommandSupport
 import SuanpanFiles
 import SuanpanSupervisor

@@ -1,5 +1,4 @@
 import SuanpanAdmin
-import SuanpanClearingModel
 import SuanpanCommandSupport
 import SuanpanFaults
 import SuanpanScenarios

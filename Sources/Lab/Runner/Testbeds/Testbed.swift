@@ -85,7 +85,7 @@ extension Testbed {
     }
 
     package func inject(_ fault: Fault, acceptsLoss: Bool) async throws -> ActiveFault {
-        try await supervisor.inject(fault, endsWithCaller: true, acceptsLoss: acceptsLoss)
+        try await supervisor.inject(fault, endsWithCaller: true, acceptsLoss: acceptsLoss && isDisposable)
     }
     package func end(_ fault: ActiveFault) async throws { try await supervisor.end(fault) }
     package func heal(_ numbers: [Int]) async throws -> [ActiveFault] { try await supervisor.heal(numbers) }

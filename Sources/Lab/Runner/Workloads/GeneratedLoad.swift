@@ -1,12 +1,10 @@
 import ServiceLifecycle
 import SuanpanClearingModel
-import SuanpanClient
 import SuanpanCommandSupport
 import SuanpanFiles
 import SuanpanScenarios
 import SuanpanVerdicts
 import SuanpanWorkload
-import SuanpanWorkspace
 import Synchronization
 
 /// The main load of a scenario, in a task of its own.
@@ -21,7 +19,7 @@ final class GeneratedLoad: MainLoad, Sendable {
 
     func withState<Value: Sendable>(_ body: (inout LoadState) -> Value) -> Value { state.withLock { body(&$0) } }
 
-    func start() async throws -> any RunClock {
+    func warmUp() async throws -> any RunClock {
         let configuration: LoadConfiguration? = try await configuration()
         let running = Task {
             defer { withState { $0.isSending = false } }

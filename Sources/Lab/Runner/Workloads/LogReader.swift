@@ -14,21 +14,20 @@ final class LogReader: Workload {
 
     func begin(_ record: RunRecord, _ clock: any RunClock) async {
         start = clock.wall
-        _ = await advance(record)
+        await follow(record.nodes.map(\.id))
     }
 
-    /// Begins to follow the nodes that are new.
-    func advance(_ record: RunRecord) async -> WorkloadState {
-        for node in record.nodes.dropFirst(logs.count) {
-            var reader: NodeLogs = NodeLogs([node.id], of: testbed.workspace.admin, lines: 0)
+    private func follow(_ nodes: [NodeID]) async {
+        for node in nodes where !logs.contains(where: { $0.node == node }) {
+            var reader: NodeLogs = NodeLogs([node], of: testbed.workspace.admin, lines: 0)
             _ = await reader.next()
-            logs.append((node.id, reader))
+            logs.append((node, reader))
         }
-        return .active
     }
 
     /// A remote node forgets its log when its process ends.
     func save(_ nodes: [NodeID], _ status: ClusterStatus) async {
+        await follow(nodes)
         await read(nodes.filter { testbed.remoteNodes.contains($0) && status.areBack([$0]) })
     }
 

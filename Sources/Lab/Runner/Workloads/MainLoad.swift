@@ -1,7 +1,6 @@
 import ServiceLifecycle
 import SuanpanAdmin
 import SuanpanClearingModel
-import SuanpanClient
 import SuanpanVerdicts
 import SuanpanWorkload
 import SuanpanWorkspace
@@ -11,8 +10,8 @@ package protocol MainLoad: AnyObject {
     /// The banks and quorums that faults have stopped. The load counts their payments apart.
     var excuses: Excuses { get }
     func withState<Value: Sendable>(_ body: (inout LoadState) -> Value) -> Value
-    /// Returns when the warm-up is over.
-    func start() async throws -> any RunClock
+    /// Starts the load, and returns when the warm-up is over.
+    func warmUp() async throws -> any RunClock
     /// Ends the load, and waits for its last replies. A graceful shutdown ends that wait.
     func finish() async throws -> LoadResult
     /// Ends the load at once.

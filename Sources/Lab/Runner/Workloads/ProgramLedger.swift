@@ -3,7 +3,6 @@ import SuanpanClient
 import SuanpanClientCore
 import SuanpanDigests
 import SuanpanVerdicts
-import SuanpanWire
 
 /// The payments of a user's program, from a subscription to the cluster. So it does not matter whether the program
 /// uses a gateway or the library.

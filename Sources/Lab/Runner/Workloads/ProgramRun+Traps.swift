@@ -1,6 +1,5 @@
 import SuanpanClearingModel
 import SuanpanClient
-import SuanpanCommandSupport
 import SuanpanFaults
 import SuanpanSupervisor
 import SuanpanVerdicts

@@ -22,7 +22,7 @@ import SuanpanWorkspace
 ///
 /// start ──▶ first sign of life ──▶ traps ──▶ faults ──▶ calm, until a bank has caught up ──▶ SIGTERM ──▶ grace time
 /// ```
-package actor ProgramRun: Workload {
+package actor ProgramRun: PacingWorkload {
     package struct Settings: Sendable {
         let command: [String]
         /// An absolute path, because the program may change its directory.
@@ -137,13 +137,11 @@ package actor ProgramRun: Workload {
         if traps.planned.contains(.backlog) { try await payBacklog() }
     }
 
-    package nonisolated var delaysFaults: Bool { true }
-
     package func begin(_: RunRecord, _ clock: any RunClock) { self.clock = clock }
 
     /// The first call starts the program, when the faults at 0 are in place. The other faults wait for its first sign of
     /// life, and for its traps.
-    package func advance(_: RunRecord) -> WorkloadState {
+    package func advance() -> WorkloadState {
         launch()
         let now: WorkloadState = state
         return now == .active && awaitsTraps ? .starting : now

@@ -82,6 +82,6 @@ final class RunBackup: Workload {
         task = Task { [workspace] in try await BackupService(workspace, target: workspace.runBackup).run { _ in } }
     }
 
-    func end(_ record: inout RunRecord) { stop() }
+    func check(_ record: inout RunRecord, _ checks: Checks) { stop() }
     func stop() { task?.cancel() }
 }

@@ -1,11 +1,9 @@
-import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanClientCore
 import SuanpanScenarios
 import SuanpanSupervisor
 import SuanpanVerdicts
-import SuanpanWire
 import SuanpanWorkload
 import SuanpanWorkspace
 

@@ -7,18 +7,15 @@ import SuanpanVerdicts
 /// default.
 ///
 /// ```
-/// start ──▶ (warm-up) ──▶ begin ──▶ advance, again and again ──▶ end ──▶ (the load ends) ──▶ check ──▶ stop ──▶ audit
+/// start ──▶ (warm-up) ──▶ begin ──▶ (the faults) ──▶ end ──▶ (the load ends) ──▶ check ──▶ stop ──▶ audit
 /// ```
 package protocol Workload: AnyObject {
-    /// Whether the times of the faults count only from when `advance` no longer returns `starting`.
-    var delaysFaults: Bool { get }
     /// Whether it is served as it is without a fault.
     var isSteady: Bool { get async }
 
     func start() async throws
     func begin(_ record: RunRecord, _ clock: any RunClock) async throws
-    func advance(_ record: RunRecord) async -> WorkloadState
-    /// Reads what is lost if the processes of these nodes end now.
+    /// Reads the state of nodes that have just joined, or whose processes may end now.
     func save(_ nodes: [NodeID], _ status: ClusterStatus) async
     func end(_ record: inout RunRecord) async throws
     /// The cluster still runs, and the record has all faults.
@@ -29,6 +26,11 @@ package protocol Workload: AnyObject {
     func audit(_ record: inout RunRecord, _ checks: Checks) async throws
 }
 
+/// A workload that the faults wait for. Their times count from when it is no longer `starting`.
+package protocol PacingWorkload: Workload {
+    func advance() async -> WorkloadState
+}
+
 package enum WorkloadState: Sendable {
     case starting, active
     /// It has ended by itself, or has given no sign of life in time.
@@ -36,11 +38,9 @@ package enum WorkloadState: Sendable {
 }
 
 extension Workload {
-    package var delaysFaults: Bool { false }
     package var isSteady: Bool { true }
     package func start() async throws {}
     package func begin(_: RunRecord, _ clock: any RunClock) async throws {}
-    package func advance(_ record: RunRecord) async -> WorkloadState { .active }
     package func save(_ nodes: [NodeID], _ status: ClusterStatus) async {}
     package func end(_ record: inout RunRecord) async throws {}
     package func check(_ record: inout RunRecord, _ checks: Checks) async throws {}
@@ -50,12 +50,13 @@ extension Workload {
 
 /// The workloads of a run. They take each step in their order, and stop in the reverse one.
 package struct Workloads {
-    private(set) var all: [any Workload]
+    let all: [any Workload]
+    let pacer: (any PacingWorkload)?
     private(set) var https: HTTPSWorkload?
     private(set) var settlement: SettlementAgent?
     private(set) var bookkeeper: Bookkeeper?
 
-    package init(_ all: [any Workload]) { self.all = all }
+    package init(_ all: [any Workload], pacer: (any PacingWorkload)?) { (self.all, self.pacer) = (all, pacer) }
 
     init(of experiment: Experiment) throws {
         let (scenario, testbed): (Scenario, any Testbed) = (experiment.scenario, experiment.testbed)
@@ -75,7 +76,7 @@ package struct Workloads {
             scenario.subscribers.map { Subscribers($0, on: testbed, bookkeeper: bookkeeper) },
             scenario.load.stored.map { StoredPayments(count: $0, in: testbed.workspace) }, bookkeeper,
         ]
-        all = parts.compactMap { $0 }
+        (all, pacer) = (parts.compactMap { $0 }, program)
     }
 
     func stop() async { for workload in all.reversed() { await workload.stop() } }

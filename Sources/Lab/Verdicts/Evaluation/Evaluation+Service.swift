@@ -1,5 +1,4 @@
 import SuanpanClearingModel
-import SuanpanReports
 import SuanpanScenarios
 import SuanpanText
 import SuanpanWorkload

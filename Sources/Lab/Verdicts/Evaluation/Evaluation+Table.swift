@@ -1,4 +1,3 @@
-import SuanpanClearingModel
 import SuanpanReports
 import SuanpanText
 import SuanpanWorkspace

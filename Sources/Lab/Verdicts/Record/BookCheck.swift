@@ -1,4 +1,3 @@
-import SuanpanClearingModel
 import SuanpanSettlement
 import SuanpanText
 import SuanpanWire

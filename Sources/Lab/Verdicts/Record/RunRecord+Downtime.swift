@@ -37,7 +37,7 @@ extension RunRecord {
             let step = scenario.steps.first(where: { $0.number == kill.number })
         else { return [] }
         let (back, planned) = (kill.begin + shortest, kill.begin + step.seconds)
-        package var texts = faults.filter { $0.failure == nil && $0.begin < planned }.compactMap { other -> String? in
+        var texts = faults.filter { $0.failure == nil && $0.begin < planned }.compactMap { other -> String? in
             if other.begin > back { return "ended before fault \(other.number) began" }
             guard other.kind.isInsideNode, let end = other.end, planned < end, end < kill.end ?? .infinity else {
                 return nil
