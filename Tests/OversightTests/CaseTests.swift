@@ -160,7 +160,7 @@ struct CaseTests {
         try await withArchiveFolder { folder in
             let desk = try await Desk(folder)
             for amount: UInt64 in 1...20 { try await desk.pay(amount, from: 1) }
-            try await desk.exportLate((1...30_000).map { $0 * 7_919 })
+            try await desk.exportLate((1...50_000).map { $0 * $0 * $0 % 999_999_937 + 1 })
             let sql = "FROM outcomes ORDER BY ALL"
             let (expected, merged) = try await (desk.archive().csv(sql), desk.archive().mergingSmallParts())
             let parts = merged.files(of: "outcomes").dropFirst().map { "\(folder)/\($0)" }

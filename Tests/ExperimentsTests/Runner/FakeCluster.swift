@@ -79,7 +79,9 @@ final class FakeCluster: Testbed, MainLoad, RunClock, @unchecked Sendable {
         }
         let running = status.nodes.filter { $0.state == .running }.map(\.id)
         status.directory.leader = running.count > 1 ? running[0] : nil
-        for index in status.shards.indices { status.shards[index].leader = status.directory.leader }
+        for index in status.shards.indices {
+            (status.shards[index].leader, status.shards[index].openDays) = (status.directory.leader, ["20261123"])
+        }
         return status
     }
 
