@@ -43,7 +43,9 @@ package struct BlockPlan {
         var scopes = Dictionary((present + given).map { (Account($0.participant, $0.account), $0.scope) }) { $1 }
         var added: [Account] = []
         for order in orders where order.block.scope != .lifted {
-            guard let short = order.number?.zeroSpellings.first else { continue }
+            guard order.number?.first(where: { $0.isLetter || $0.isNumber }) == "0",
+                let short = order.number?.zeroSpellings.first
+            else { continue }
             let account = Account(order.block.participant, key.token(of: short, at: order.block.participant))
             let old = scopes[account] ?? .lifted
             guard !ordered.contains(account), old != .both, old != order.block.scope else { continue }

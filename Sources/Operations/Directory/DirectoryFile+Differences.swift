@@ -109,3 +109,8 @@ extension DirectoryFile {
         zip(list.columns, list.rows.joined()).map { ($0, $1) }
     }
 }
+
+extension [ConditionalChange] {
+    /// The positions of the edits that change something. A new item needs no comparison.
+    package var changing: [Int] { indices.filter { self[$0].read == nil || !self[$0].changesNothing } }
+}

@@ -70,7 +70,7 @@ struct ParticipantsImport: AsyncParsableCommand {
         let differences = contents.differences(effects)
         // The JSON has the differences in its result.
         if !output.json { output.render(differences, text: differences.joined(separator: "\n")) }
-        let changed = effects.count { !$0.changesNothing }
+        let changed = effects.changing.count
         guard contents.hasMerchants else {
             return try await workspace.report(version, isChanged: changed > 0, differences: differences, output)
         }
@@ -114,9 +114,10 @@ struct ParticipantsImport: AsyncParsableCommand {
         func signed(_ item: DirectoryChange) -> DirectoryChange {
             if acquirer != nil, case .merchant(let merchant) = item { .ownMerchant(merchant) } else { item }
         }
-        let positions = edits.indices.filter { !edits[$0].changesNothing }
+        let positions: [Int] = edits.changing
         var edit = DirectoryEdit(positions.map { ConditionalChange(from: edits[$0].read, to: signed(edits[$0].new)) })
         var effects: [ConditionalChange] {
+            if edit.applied == edits.count { return edit.effects }
             var all = edits
             for (position, effect) in zip(positions, edit.effects) { all[position] = effect }
             return all

@@ -40,7 +40,7 @@ final class MergedParts: Sendable {
         parts = Set(small)
         _ = try await duckDB.run(
             """
-            \(Staging.settings)
+            \(Staging.settings)SET preserve_insertion_order = false;
             COPY (FROM read_parquet(\(DuckDB.list(small)), hive_partitioning = false))
             TO '\(path)' (\(Staging.format), USE_TMP_FILE false);
             """)

@@ -69,7 +69,11 @@ package struct Case: Codable, Hashable, Sendable {
 
     /// What the account has got or what it has paid, whichever is more.
     package var amount: Int128 {
-        [credits, debits].map { $0.reduce(Int128.zero) { $0 + Int128($1.amount) } }.max() ?? 0
+        var (got, paid): (Int128, Int128) = (0, 0)
+        for one in latestRound(of: payments) where one.amount > 0 && gets(one) != pays(one) {
+            if gets(one) { got += Int128(one.amount) } else { paid += Int128(one.amount) }
+        }
+        return max(got, paid)
     }
 
     package func money(_ minorUnits: some BinaryInteger) -> Money {
