@@ -49,6 +49,8 @@ struct StorageNode {
         faults.discardsLog = discardsLog
         try FileStore.replace(workspace.nodeFaultFile(Self.id), with: JSON.text(faults))
         try await killAndStart()
+        // To the node, its log has been silent for hours.
+        try await workspace.admin.confirm(date: .typed(day), timeout: Self.patience)
         try await awaitDays { $0.upperBound == day }
     }
 
