@@ -139,7 +139,7 @@ package actor GatewayLoad {
         for client in clients.values.joined() { client.close() }
     }
 
-    /// New ids have the next day from now on. They stay pending until `openDay`.
+    /// New ids have the next day from now on. The gateways refuse them until `openDay`.
     func beginNextDay() {
         day = day.next
         dayCount = 0
@@ -278,7 +278,9 @@ package actor GatewayLoad {
             if let response, response.status == .ok, let reply = try? JSON.decode(Reply.self, from: response.bytes) {
                 return reply
             }
-            guard [nil, 202, 429, 503].contains(response?.status.code),
+            // A sender keeps a payment of the next business day until that day opens.
+            let isEarly: Bool = response?.status.code == 422 && response?.text.contains("is not open yet") == true
+            guard isEarly || [nil, 202, 429, 503].contains(response?.status.code),
                 !Standstills.hasPassed(.seconds(Run.timeout), since: start)
             else {
                 let got = response.map { "\($0.status.code) \($0.text.shortened(to: 200))" } ?? "no response"
