@@ -43,6 +43,7 @@ package struct BlockPlan {
         var scopes = Dictionary((present + given).map { (Account($0.participant, $0.account), $0.scope) }) { $1 }
         var added: [Account] = []
         for order in orders where order.block.scope != .lifted {
+            // Making all spellings is slow, and only a number with a leading zero has a shorter one.
             guard order.number?.first(where: { $0.isLetter || $0.isNumber }) == "0",
                 let short = order.number?.zeroSpellings.first
             else { continue }

@@ -71,12 +71,13 @@ struct ParticipantsReservations: AsyncParsableCommand {
                 of: debtor, [.reservations, .debits], from: [position.shard], since: start, into: OpenReservations()
             ) { $0.receive($1) }.collected.lines.filter { $0.payment.amount > 0 }
         }
-        // The position says whether the log's last records have them all. Under load, they end too fast for that.
+        // The log's last records have all open reservations if these add up to the position's reserved amount. A
+        // signing without an amount would escape that test, so `replay` leaves such signings out.
         let recent: [PaymentNotification] = try await replay(since: .lastRecords(1 << 16))
         let found: Int128 = recent.filter { $0.decision.index <= position.applied.rawValue }
             .reduce(0) { $0 + Int128($1.payment.amount) }
         if found == position.reserved { return (recent, position.currency) }
-        // No reservation outlives the longest timeout by a minute.
+        // Some reservations are older, or have ended meanwhile. None is older than the longest timeout and a margin.
         return (try await replay(since: .last(.tenths(Limits.longestTimeout) + .seconds(60))), position.currency)
     }
 

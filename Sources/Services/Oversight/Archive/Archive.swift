@@ -99,7 +99,7 @@ package struct Archive: Sendable {
     /// The same archive, for a caller with many queries: its small parts are read once, now.
     package func mergingSmallParts() async throws -> Archive {
         var copy: Archive = self
-        // Without room for the copy, queries only take longer. They report a part that is unreadable.
+        // If the copy fails, the queries read the parts themselves, and report any that is unreadable.
         copy.merged = try? await MergedParts(parts, in: ArchiveFolder(folder), with: duckDB)
         try Task.checkCancellation()
         return copy

@@ -4,7 +4,7 @@ import SuanpanCommandSupport
 
 /// A copy of an archive's small parts in one Parquet file.
 ///
-/// DuckDB opens every file again for each mention of a view, and a rule has up to 30 mentions. Opening a small part
+/// DuckDB opens every file again for each mention of a view, and a rule has many mentions. Opening a small part
 /// costs far more than reading its rows. The copy has no name in the temporary folder, so not even a kill leaves it.
 final class MergedParts: Sendable {
     /// The size up to which a copy of a part costs less than a rule's repeated opening of it.

@@ -19,8 +19,10 @@ struct CaseFile {
     private var bytes: Data
     /// Whether the archive was ever checked.
     let exists: Bool
+    /// Whether `bytes` were made anew from all decoded cases, and so are sorted and in our layout.
     private var isNormalised: Bool = false
 
+    /// A sign that the file is not as we write it. `read` then repeats its `body` with the normalised file.
     private struct ForeignLayout: Error {}
 
     /// Passes the file to `body`. If another program has formatted or sorted it, all its cases are decoded first.
