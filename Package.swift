@@ -124,7 +124,7 @@ let sources: [Target] = [
         "SystemPackage"),
     library(
         "Lab/Workload", imports: "CPlatform", "CPrefetch", "ClearingModel", "ClientCore", "CommandSupport", "Faults",
-        "SuanpanClient", "Text", "Wire", "DequeModule", "Histogram", "NIOCore", "NIOPosix"),
+        "Files", "SuanpanClient", "Text", "Wire", "DequeModule", "Histogram", "NIOCore", "NIOPosix"),
     library(
         "Lab/SimulatedBanks", imports: "ClearingModel", "ClientCore", "CommandSupport", "SuanpanClient", "TestAccounts",
         "Text", "Wire", "Workload", "DequeModule", "NIOCore", "NIOPosix"),

@@ -72,21 +72,14 @@ package struct Benchmark: Sendable {
             log("  \(warning)")
         }
         let testbed = try await OwnCluster.start(for: scenario, in: workspace)
-        do {
-            let run =
-                scenario.comparesCapacity
-                ? try await compareCapacity(scenario, on: testbed) : try await measure(scenario, on: testbed)
-            if [.failed, .unknown].contains(Evaluation(run).safety) {
-                await testbed.close()
-                log("  its files are kept in \(workspace.root) until the next run")
-            } else {
-                await testbed.remove()
-            }
-            return run
-        } catch {
-            if Task.isShuttingDownGracefully { await testbed.remove() } else { await testbed.close() }
-            throw error
+        let result: Result<RunRecord, any Error> = await Result {
+            try await scenario.comparesCapacity
+                ? compareCapacity(scenario, on: testbed) : measure(scenario, on: testbed)
         }
+        let isInDoubt: Bool? = try? [.failed, .unknown].contains(Evaluation(result.get()).safety)
+        await testbed.close(keepingFiles: isInDoubt ?? !Task.isShuttingDownGracefully)
+        if isInDoubt == true { log("  its files are kept in \(workspace.root) until the next run") }
+        return try result.get()
     }
 
     /// Measures the maximum throughput before the steps and after them. The steps run under a light load, or the data

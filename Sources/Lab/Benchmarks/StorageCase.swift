@@ -39,16 +39,11 @@ extension Benchmark {
             for: scenario, in: workspace(of: storage.name), allowFaults: true, program: storage.program)
         let conditions = ["commit": storage.program ?? commit, "machine": Host.machine]
         let run = StorageRun(storage, on: testbed, StorageRecord(name: storage.name, conditions: conditions), log: log)
-        var failure: String?
-        do {
-            try await cancelWhenGracefulShutdown { try await run.measure() }
-        } catch {
-            failure = "\(error)"
-        }
-        await testbed.remove()
+        let result: Result<Void, any Error> = await Result { try await cancelWhenGracefulShutdown(run.measure) }
+        await testbed.close(keepingFiles: false)
         var record = await run.record
         if Task.isShuttingDownGracefully, record.failures.isEmpty { return record }
-        if let failure, !Task.isShuttingDownGracefully { record.failures.append(failure) }
+        if case .failure(let error) = result, !Task.isShuttingDownGracefully { record.failures.append("\(error)") }
         record.verdict = record.failures.isEmpty ? .valid : .failed
         return record
     }

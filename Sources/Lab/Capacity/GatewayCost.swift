@@ -32,15 +32,12 @@ package struct GatewayCost: Codable, Hashable, Sendable {
         scenario.cluster = cluster
         scenario.load.authorise = .never
         let testbed = try await OwnCluster.start(for: scenario, in: workspace, gateways: 1)
-        let load = GatewayLoad(workspace, expectsPauses: false)
-        let result: Result<GatewayCost, any Error>
-        do {
-            result = .success(try await cancelWhenGracefulShutdown { try await measure(load, on: testbed, seconds) })
-        } catch {
-            result = .failure(error)
+        let load = GatewayLoad(for: scenario, in: workspace)
+        let result: Result<GatewayCost, any Error> = await Result {
+            try await cancelWhenGracefulShutdown { try await measure(load, on: testbed, seconds) }
         }
         await load.stop()
-        await testbed.remove()
+        await testbed.close(keepingFiles: false)
         return try result.get()
     }
 

@@ -125,7 +125,7 @@ package final class PlanStage: TrialCluster {
 
     /// Removes a cluster that belongs to the plan. Another one gets its nodes and its banks back.
     private func end(keepsFiles: Bool) async {
-        if keepsFiles { await testbed.close() } else { await testbed.remove() }
+        await testbed.close(keepingFiles: keepsFiles)
         if keepsFiles, testbed.isDisposable { log("the cluster's files and logs stay in \(workspace.root)") }
         guard !testbed.isDisposable, needsBanks else { return }
         // This has a task of its own, because the caller's may be cancelled.
@@ -252,7 +252,7 @@ package final class PlanStage: TrialCluster {
 
     /// Replaces the plan's cluster by an empty one, which has lost the same nodes.
     private func renew() async throws {
-        await testbed.remove()
+        await testbed.close(keepingFiles: false)
         testbed = try await OwnCluster.start(for: scenario, in: workspace)
         payments = 0
         try await startBanks()

@@ -118,6 +118,7 @@ package struct ChaosRun: Sendable {
         let lock = try RunLock(new: takesCluster ? [] : [own])
         defer { lock.release() }
         let log = log
+        let indented: Testbed.Log = { log("    \($0)") }
         if let remark { log(remark) }
         let place = scenario.cluster == nil ? existing : own
         let scenario = try await scenario.withMeasuredRate(in: place, log: log)
@@ -132,16 +133,14 @@ package struct ChaosRun: Sendable {
         if let shape = scenario.cluster { log("making a cluster of \(shape.nodes) nodes in \(own.root)") }
         let testbed: any Testbed =
             scenario.cluster == nil
-            ? try await AttachedCluster.attach(to: existing) { log("    \($0)") }
-            : try await OwnCluster.start(for: scenario, in: own, gateways: program.isEmpty ? 0 : 1, yieldsToLoad: true)
-            {
-                log("    \($0)")
-            }
+            ? try await AttachedCluster.attach(to: existing, log: indented)
+            : try await OwnCluster.start(
+                for: scenario, in: own, gateways: program.isEmpty ? 0 : 1, yieldsToLoad: true, log: indented)
         var experiment = Experiment(scenario, on: testbed)
         experiment.journal = journal
         if !program.isEmpty {
             let journal = "\(Workspace(path: directory).root)/program.jsonl"
-            experiment.program = ProgramRun.Settings(command: program, journal: journal) { log("    \($0)") }
+            experiment.program = ProgramRun.Settings(command: program, journal: journal, log: indented)
         }
         experiment.checksBooks = true
         experiment.allowsCommands = allowsCommands
@@ -150,21 +149,25 @@ package struct ChaosRun: Sendable {
         experiment.interrupted = { _ = try? write($0, on: existing) }
         experiment.budget = budget
         experiment.spare = SpareSpace(in: directory)
-        do {
-            if !scenario.load.isIdle { log(LoadInterval.heading) }
-            let measured = try await experiment.run()
+        if !scenario.load.isIdle { log(LoadInterval.heading) }
+        let result: Result<Evaluation, any Error> = await Result {
+            let measured: RunRecord = try await experiment.run()
             experiment.spare?.release()
-            let evaluation = try write(measured, on: existing)
-            let (record, verdict) = (evaluation.run, evaluation.verdict)
-            // An interruption or a full disk alone is no reason to keep the run's journal and cluster.
-            let isShort = record.interrupted || record.lowDisk != nil
-            let isKept = keeps.contains(isShort && verdict != .failed ? .valid : verdict)
-            await end(testbed, keeping: isKept)
-            return record
-        } catch {
-            await end(testbed, keeping: !Task.isShuttingDownGracefully)
-            throw error
+            return try write(measured, on: existing)
         }
+        let isKept: Bool = (try? keepsFiles(after: result.get())) ?? !Task.isShuttingDownGracefully
+        if !isKept { unlink(journal) }
+        await testbed.close(keepingFiles: isKept)
+        if FileStore.exists(journal) {
+            log("kept: journal\(testbed.isDisposable ? " and cluster" : "") of this run in \(directory)")
+        }
+        return try result.get().run
+    }
+
+    /// An interruption or a full disk alone is no reason to keep the run's journal and cluster.
+    private func keepsFiles(after evaluation: Evaluation) -> Bool {
+        let isShort: Bool = evaluation.run.interrupted || evaluation.run.lowDisk != nil
+        return keeps.contains(isShort && evaluation.verdict != .failed ? .valid : evaluation.verdict)
     }
 
     private func write(_ measured: RunRecord, on existing: Workspace) throws -> Evaluation {
@@ -180,17 +183,6 @@ package struct ChaosRun: Sendable {
         try FileStore.replace("\(directory)/report.html", with: ReportPage.html(record, evaluation))
         try judged(evaluation)
         return evaluation
-    }
-
-    private func end(_ testbed: any Testbed, keeping: Bool) async {
-        guard keeping else {
-            unlink(journal)
-            return await testbed.remove()
-        }
-        await testbed.close()
-        if FileStore.exists(journal) {
-            log("kept: journal\(testbed.isDisposable ? " and cluster" : "") of this run in \(directory)")
-        }
     }
 }
 

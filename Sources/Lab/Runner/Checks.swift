@@ -37,6 +37,7 @@ package final class Checks {
     /// Returns `nil` if the step was left out. Its work is then cancelled, but not awaited: a thread may not notice.
     ///
     /// - Parameter check: what the verdict lacks without this step.
+    @discardableResult
     func perform<Value: Sendable>(
         _ activity: String, for check: RunRecord.Check?,
         _ work: @escaping @Sendable (_ progress: @escaping Progress) async throws -> Value

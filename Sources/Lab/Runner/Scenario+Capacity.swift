@@ -40,14 +40,9 @@ extension Scenario {
         experiment.journal = testbed.isDisposable ? testbed.workspace.runJournal : nil
         experiment.checksBooks = subscribers != nil
         experiment.stopsTestbed = false
-        let run: RunRecord
-        do {
-            run = try await experiment.run()
-        } catch {
-            await testbed.remove()
-            throw error
-        }
-        await testbed.remove()
+        let result: Result<RunRecord, any Error> = await Result(of: experiment.run)
+        await testbed.close(keepingFiles: false)
+        let run: RunRecord = try result.get()
         if run.interrupted { throw Failure.interrupted }
         if let disturbance = run.disturbance {
             throw Failure(.experiment, "the capacity was not measured, because \(disturbance.texts[0]). Try it again")

@@ -1,4 +1,5 @@
 import Histogram
+import SuanpanClearingModel
 import SuanpanText
 
 /// The service of the payments that were due in one step of a load's curve, whenever they have ended.
@@ -82,13 +83,10 @@ struct StepMeter {
 
     /// - Parameter cause: `nil` = the payment was served.
     mutating func ended(_ cause: Availability.Cause?, intended: UInt64, at now: UInt64) {
-        var steps = ends.indices
-        while case let middle = steps.lowerBound + steps.count / 2, !steps.isEmpty {
-            steps = ends[middle] > intended ? steps.lowerBound..<middle : middle + 1..<steps.upperBound
-        }
-        availabilities[steps.lowerBound].add(cause)
+        let step: Int = ends.partitionPoint { $0 <= intended }
+        availabilities[step].add(cause)
         guard cause == nil || cause == .unknown else { return }
-        waits[steps.lowerBound].record(LoadStatistics.microseconds(from: intended, to: now))
+        waits[step].record(LoadStatistics.microseconds(from: intended, to: now))
     }
 
     /// The steps that have begun.

@@ -77,24 +77,11 @@ struct CaseTests {
 
     @Test("a data directory in memory is refused")
     func memory() throws {
-        let mounts = """
-            /dev/vda / ext4 rw,relatime 0 0
-            proc /proc proc rw 0 0
-            tmpfs /tmp tmpfs rw,size=1g 0 0
-            /dev/vdb /tmp/a\\040disk xfs rw 0 0
-            ramfs /data ramfs rw 0 0
-            /dev/vdc /data ext4 rw,noatime 0 0
-            """
-        let type = { (path: String) in FileSystem.find(path, mounts: mounts)?.type }
-        #expect(type("/home/x") == "ext4" && type("/tmpx") == "ext4" && type("/tmp/x") == "tmpfs")
-        #expect(type("/tmp/a disk/b") == "xfs")
-        #expect(type("/data/b") == "ext4", "the later mount hides the earlier")
-        try #require(FileSystem.find("/home/x", mounts: mounts)).check("/x")
-        for type in ["tmpfs", "ramfs"] {
-            let memory = try #require(FileSystem.find("/x", mounts: "none / \(type) rw"))
-            let refusal = #expect(throws: Failure.self) { try memory.check("/x") }
-            #expect(refusal?.exitCode == 78 && "\(refusal, default: "")".contains("--dir"))
-        }
+        let memory = try #require(FileSystem.of("/dev/shm"))
+        let refusal = #expect(throws: Failure.self) { try memory.check("/x") }
+        #expect(refusal?.exitCode == 78 && "\(refusal, default: "")".contains("on tmpfs, in memory"))
+        try #require(FileSystem.of("/proc/self/fd")).check("/x")
+        #expect(FileSystem.of("/nonexistent") == nil)
         #expect(FileSystem.of("/proc")?.type == "proc")
     }
 }

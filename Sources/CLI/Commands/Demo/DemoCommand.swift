@@ -53,13 +53,13 @@ struct DemoCommand: AsyncParsableCommand {
             } catch {
                 let isInterrupted = Task.isShuttingDownGracefully
                 display.close()
-                await end(testbed, keeps: keep || !isInterrupted)
+                await testbed.close(keepingFiles: keep || !isInterrupted)
                 if testbed.workspace.hasCluster {
                     Terminal.note("the cluster stays until 'suanpan cluster purge'")
                 }
                 throw isInterrupted ? ExitCode(ExitStatus.interrupted) : error
             }
-            await end(testbed, keeps: keep)
+            await testbed.close(keepingFiles: keep)
             display.close(with: advice(testbed.workspace))
         }
     }
@@ -77,10 +77,6 @@ struct DemoCommand: AsyncParsableCommand {
         try await supervisor.up()
         display.close(with: ["The cluster runs again for the console, until Ctrl-C."])
         try await supervisor.runUntilInterrupted()
-    }
-
-    private func end(_ testbed: OwnCluster, keeps: Bool) async {
-        if keeps { await testbed.close() } else { await testbed.remove() }
     }
 
     private func advice(_ workspace: Workspace) -> [String] {

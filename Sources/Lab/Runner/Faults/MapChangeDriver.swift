@@ -44,35 +44,25 @@ final class MapChangeDriver: FaultDriver {
         run.moves += 1
         let workspace = run.testbed.workspace
         let nodes = step.fault.fixedNodes(of: status.nodes.map(\.id))
-        let work: @Sendable (Shared) async throws -> Int
-        let text: String
-        switch step.fault {
-        case .addNode(let cities, let rebalance):
-            work = {
-                try await Self.carryOut(.add(cities.map { NewNode(city: $0) }, rebalance: rebalance), workspace, $0)
+        let (change, text): (MapChange?, String) =
+            switch step.fault {
+            case .addNode(let cities, let rebalance):
+                (
+                    .add(cities.map { NewNode(city: $0) }, rebalance: rebalance),
+                    "addition of \(cities.count.counted(rebalance ? "node" : "spare node"))"
+                )
+            case .decommission: (.decommission(nodes), "decommissioning of \(nodes.named)")
+            case .recover(let fromBackup): (nil, "recovery from the \(fromBackup ? "backup" : "remaining replicas")")
+            default: (step.fault == .upgrade ? .upgrade : .rebalance(true), step.fault.kind.noun)
             }
-            text = "addition of \(cities.count.counted(rebalance ? "node" : "spare node"))"
-        case .decommission:
-            work = { try await Self.carryOut(.decommission(nodes), workspace, $0) }
-            text = "decommissioning of \(nodes.named)"
-        case .rebalance:
-            work = { try await Self.carryOut(.rebalance(true), workspace, $0) }
-            text = step.fault.kind.noun
-        case .upgrade:
-            work = { try await Self.carryOut(.upgrade, workspace, $0) }
-            text = step.fault.kind.noun
-        case .recover(let fromBackup):
-            work = { try await Self.recover(workspace, from: fromBackup ? workspace.runBackup : nil, $0) }
-            text = "recovery from the \(fromBackup ? "backup" : "remaining replicas")"
-        default: preconditionFailure("'\(step.fault.kind.name)' changes no map")
-        }
+        let backup: String? = step.fault == .recover(fromBackup: true) ? workspace.runBackup : nil
         record = RunRecord.Fault(
             number: step.number, kind: step.fault.kind, text: text, mechanism: "cluster map", nodes: nodes,
             begin: run.clock.now)
         task = Task { [shared] in
-            let moved: Result<Int, any Error>
-            do { moved = .success(try await work(shared)) } catch {
-                moved = .failure(error)
+            let moved: Result<Int, any Error> = await Result {
+                guard let change else { return try await Self.recover(workspace, from: backup, shared) }
+                return try await Self.carryOut(change, workspace, shared)
             }
             shared.state.withLock { $0.end = (Clocks.monotonic(), moved) }
         }

@@ -44,11 +44,11 @@ final class CentralBankOutage: ServiceFault {
 }
 
 final class DayChange: ServiceFault {
-    override func begin() async { await run.workloads.https?.load.beginNextDay() }
+    override func begin() async { await run.workloads.https?.beginNextDay() }
 
     override func undo() async throws {
         try await super.undo()
-        if let day = try await run.workloads.https?.load.openDay() {
+        if let day = try await run.workloads.https?.openDay() {
             record.evidence.append("day \(day.compactText) opened")
         }
     }

@@ -130,15 +130,10 @@ package struct OwnCluster: Testbed {
         }
     }
 
-    package func close() async {
+    package func close(keepingFiles: Bool) async {
         owner.cancel()
-        _ = await owner.result
-    }
-
-    package func remove() async {
-        await close()
         // The files of a cluster that another command has stopped may belong to the next run by now.
-        guard case .failure(is CancellationError) = await owner.result else { return }
+        guard case .failure(is CancellationError) = await owner.result, !keepingFiles else { return }
         Self.removeRunFiles(in: workspace)
         await Self.purge(workspace)
     }

@@ -47,10 +47,8 @@ package protocol Testbed: Sendable {
     func stopNodes(_ record: inout RunRecord, _ checks: Checks) async throws
     /// Compares what the nodes have stored with the load's journal.
     func audit(journal: String, _ record: inout RunRecord, _ checks: Checks) async throws
-    /// Ends all faults, and all processes that belong to the testbed. Its files stay.
-    func close() async
-    /// Closes the testbed, and removes a cluster that belongs to it.
-    func remove() async
+    /// Ends all faults, and all processes that belong to the testbed. Removes a cluster of its own, unless it is kept.
+    func close(keepingFiles: Bool) async
 }
 
 extension Testbed {
@@ -101,8 +99,14 @@ extension Testbed {
     }
 
     /// Healing has a task of its own, because the caller's may be cancelled.
-    package func close() async { _ = await Task { try await heal([]) }.result }
-    package func remove() async { await close() }
+    package func close(keepingFiles: Bool) async { _ = await Task { try await heal([]) }.result }
+}
+
+extension Result where Failure == any Error {
+    /// The outcome of some work, for a caller that has to clean up before it throws.
+    package init(of work: () async throws -> Success) async {
+        do { self = .success(try await work()) } catch { self = .failure(error) }
+    }
 }
 
 /// The files of a run that are removed with an `OwnCluster`.

@@ -2,7 +2,9 @@ import Foundation
 import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClient
+import SuanpanFaults
 import SuanpanHTTP
+import SuanpanScenarios
 import SuanpanSupervisor
 import SuanpanVerdicts
 import SuanpanWire
@@ -10,10 +12,25 @@ import SuanpanWorkspace
 
 /// The end of a run.
 extension GatewayLoad {
+    package nonisolated func check(_ record: inout RunRecord, _ checks: Checks) async throws {
+        if checks.mayPerform(.gateways, after: record) {
+            let kinds: [Fault.Kind] = record.faults.map(\.kind) + (record.foreignFaults ?? []).map(\.kind)
+            try await checks.perform("closing the books of the gateways", for: .gateways) { _ in
+                try await self.finish(kills: kinds.count { $0 == .gateway })
+            }
+        }
+        record.add(await waits)
+    }
+
+    package nonisolated func audit(_ record: inout RunRecord, _ checks: Checks) async throws {
+        guard await isComplete else { return }
+        record.gateways = try await checks.perform("searching the files for personal data", for: .gateways) { _ in
+            try await self.workspace.check(self.observed)
+        }
+    }
+
     /// Ends the load, sends each order once more, cuts off the window, and reads the statements.
-    ///
-    /// - Parameter processes: how many gateway processes the scenario has started.
-    func finish(processes: Int) async throws -> GatewayObservations {
+    private func finish(kills: Int) async throws {
         isSending = false
         try await senders?.value
         let orders = orders
@@ -37,8 +54,10 @@ extension GatewayLoad {
             for bank in Self.banks { try await readStatement(of: bank, window, client) }
         }
         try await waitUntil(for: .seconds(20)) { observed.events.isSuperset(of: observed.statements) }
-        if pids.count > processes { observed.errors.append("a gateway has crashed: see its log in \(workspace.root)") }
-        return observed
+        if pids.count > settings.count + kills {
+            observed.errors.append("a gateway has crashed: see its log in \(workspace.root)")
+        }
+        isComplete = true
     }
 
     private func readStatement(of bank: ParticipantID, _ window: WindowID, _ client: SuanpanClient) async throws {

@@ -4,6 +4,7 @@ import SuanpanClearingModel
 import SuanpanClient
 import SuanpanCommandSupport
 import SuanpanHTTP
+import SuanpanScenarios
 import SuanpanSupervisor
 import SuanpanText
 import SuanpanVerdicts
@@ -15,7 +16,7 @@ import SuanpanWorkspace
 ///
 /// One bank responds to its authorisation requests, and the gateways stand in for another one. A request that gets no
 /// outcome goes to the next gateway, and so does each poll for events.
-package actor GatewayLoad {
+package actor GatewayLoad: Workload {
     static let banks = [4_001, 4_002, 4_003].map { ParticipantID($0) }
     private static let responding = banks[1]
     private static let withStandIn = banks[2]
@@ -58,10 +59,14 @@ package actor GatewayLoad {
     }
 
     let workspace: Workspace
+    let settings: Scenario.Gateways
     /// Without pauses, a silent gateway is only busy, and giving up on it would add handshakes to its work.
     private let expectsPauses: Bool
     var observed = GatewayObservations()
+    /// Whether `observed` has the statements too.
+    var isComplete: Bool = false
     var orders: [Order] = []
+    private var clock: any RunClock = SystemClock()
     var isSending = true
     /// The ids of all gateway processes that have run.
     var pids: Set<Int32> = []
@@ -81,17 +86,19 @@ package actor GatewayLoad {
     /// For each gateway that was silent, when one request may try it again.
     private var avoidedUntil: [Int: ContinuousClock.Instant] = [:]
 
-    package init(_ workspace: Workspace, expectsPauses: Bool) {
-        self.workspace = workspace
-        self.expectsPauses = expectsPauses
+    package init(for scenario: Scenario, in workspace: Workspace) {
+        (self.workspace, settings) = (workspace, scenario.gateways ?? Scenario.Gateways())
+        expectsPauses = scenario.steps.contains { $0.fault.kind == .pauseGateway }
     }
 
+    package func begin(_: RunRecord, _ clock: any RunClock) { self.clock = clock }
+
     /// Admits the banks, and lets them pay.
-    func start(rate: Int) async throws {
+    package func start() async throws {
         try await connect()
         for bank in Self.banks { watchers.append(Task { try await follow(bank) }) }
         watchers.append(Task { try await watchProcesses() })
-        senders = Task { try await send(rate: rate) }
+        senders = Task { try await send(rate: settings.rate) }
         // The gateways take a moment to connect for the new banks, which is no outage.
         try await waitUntil(for: .seconds(15)) { isSteady }
     }
@@ -120,7 +127,7 @@ package actor GatewayLoad {
     }
 
     /// Whether payments are served, and none of the last two seconds has waited long enough for an outage.
-    var isSteady: Bool {
+    package var isSteady: Bool {
         let now = Clocks.monotonic()
         let recent = timings.reversed().prefix { now - $0.due < .seconds(2) }
         return recent.contains { $0.cause == nil && now - $0.due > .seconds(1) }
@@ -128,7 +135,7 @@ package actor GatewayLoad {
     }
 
     /// The payments that were due since the clock began.
-    func waits(on clock: any RunClock) -> [GatewayWait] {
+    var waits: [GatewayWait] {
         timings.filter { $0.due >= clock.start }.map {
             GatewayWait(due: clock.seconds(at: $0.due), end: $0.end.map(clock.seconds) ?? clock.now, cause: $0.cause)
         }

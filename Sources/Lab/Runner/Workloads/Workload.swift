@@ -52,7 +52,7 @@ extension Workload {
 package struct Workloads {
     let all: [any Workload]
     let pacer: (any PacingWorkload)?
-    private(set) var https: HTTPSWorkload?
+    private(set) var https: GatewayLoad?
     private(set) var settlement: SettlementAgent?
     private(set) var bookkeeper: Bookkeeper?
 
@@ -63,7 +63,7 @@ package struct Workloads {
         let program: ProgramRun? = try experiment.program.map { try ProgramRun($0, traps: scenario.traps, on: testbed) }
         let bookkeeper: Bookkeeper? =
             experiment.checksBooks && testbed.isDisposable ? try Bookkeeper(for: scenario, on: testbed) : nil
-        https = scenario.gateways.map { HTTPSWorkload($0, of: scenario, in: testbed.workspace) }
+        https = scenario.gateways == nil ? nil : GatewayLoad(for: scenario, in: testbed.workspace)
         settlement = scenario.windows.map { SettlementAgent(everySeconds: $0, on: testbed) }
         self.bookkeeper = bookkeeper
         let parts: [(any Workload)?] = [

@@ -76,12 +76,9 @@ extension Evaluation {
         private func event(in shard: ShardID, before time: Double, orUntil limit: Double) -> Event? {
             let events = events[shard] ?? []
             // A long run has thousands of outages, and of events.
-            var range = events.indices
-            while case let middle = range.lowerBound + range.count / 2, !range.isEmpty {
-                range = events[middle].time > time ? range.lowerBound..<middle : middle + 1..<range.upperBound
-            }
-            let earlier = events[..<range.lowerBound].last
-            guard let later = events[range.lowerBound...].first, later.time < limit else { return earlier }
+            let next: Int = events.partitionPoint { $0.time <= time }
+            let earlier = events[..<next].last
+            guard let later = events[next...].first, later.time < limit else { return earlier }
             return later.time - time < time - (earlier?.time ?? -.infinity) ? later : earlier
         }
 
