@@ -1,10 +1,9 @@
-/// Values along an axis, as lines, areas and dots: for example, the latency over time, or at each rate.
+/// Values along an axis, as lines, areas and spikes: for example, the latency over time, or at each rate.
 package struct Chart {
     /// In pixels.
     package var height = 120
-    /// A line across, and lines from the top to the bottom.
+    /// A horizontal line at this value.
     package var limit: (value: Double, name: String)?
-    package var marks: [(value: Double, name: String)] = []
 
     private let title: String
     private let series: [Series]
@@ -37,12 +36,6 @@ package struct Chart {
             canvas.draw("<line class='limit' x2='100%' y1='\(y)' y2='\(y)'/>")
             canvas.draw("<text class='above' x='4' y='\(y - 4)'>\(limit.name)</text>")
         }
-        for (row, mark) in marks.enumerated() {
-            let x = Canvas.across(axis.place(mark.value))
-            canvas.draw("<line class='median' x1='\(x)' x2='\(x)' y2='100%'/>")
-            // Marks that stand close together have their names in different lines.
-            canvas.draw("<text class='side above' x='\(x)' dx='-5' y='\(12 + 14 * row)'>\(mark.name)</text>")
-        }
         return canvas.titled(legend: series.map { ($0.look.rawValue, $0.name) })
     }
 
@@ -60,8 +53,7 @@ package struct Chart {
             case .area: path += path.isEmpty ? "M\(x) \(bottom)L\(x) \(y)" : " \(x) \(y)"
             case _ where point.y == nil: break
             case .spikes: path += "M\(x) \(bottom)V\(y)"
-            // A line of no length with round ends is a dot. It also shows a point of a line that has no neighbours.
-            case .dots, .orangeDots, .blackDots: path += "M\(x) \(y)h0"
+            // A line of no length with round ends is a dot. It shows a point that has no neighbours.
             case .thin, .blue, .orange: path += isOpen ? " \(x) \(y)" : "M\(x) \(y)h0L\(x) \(y)"
             }
         }

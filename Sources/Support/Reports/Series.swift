@@ -1,4 +1,4 @@
-/// A line, a field or some dots in a chart.
+/// A line, an area or some spikes in a chart.
 package struct Series: Sendable {
     package struct Point: Sendable {
         package var x: Double
@@ -19,9 +19,6 @@ package struct Series: Sendable {
         case orange
         /// A line up from the axis for each value. The value stands above it, if there is room.
         case spikes
-        case dots = "dot"
-        case orangeDots = "dot orange"
-        case blackDots = "dot thin"
     }
 
     /// More points than this are narrower than a screen.
