@@ -100,16 +100,19 @@ struct FaultFormat {
         let text = words.joined(separator: ",")
         guard let target = Target(text) else { throw value.error("'\(text)' is no target", "give \(Target.forms)") }
         guard let cluster else { return target }
+        let nodes: [NodeID] = NodeLayout(cluster: cluster, addedCities: added).nodes(of: target) ?? []
         switch target {
-        case .node(let node): try check([node], value, cluster)
-        case .list(let nodes): try check(nodes, value, cluster)
-        case .city(let name) where cluster.nodes(inCity: name, adding: added).isEmpty:
+        case .node, .list:
+            let count: Int = cluster.nodes + added.count
+            guard let node = nodes.first(where: { Int($0.rawValue) > count }) else { break }
+            throw value.error("the cluster has no node \(node)", "its nodes are 1 to \(count)")
+        case .city(let name) where nodes.isEmpty:
             let known = Set(cluster.places.map(\.city) + added).sorted().joined(separator: ", ")
             throw value.error("the cluster has no city '\(name)'", "its cities are \(known)")
-        case .dataCentre(let name) where cluster.nodes(inDataCentre: name).isEmpty:
+        case .dataCentre(let name) where nodes.isEmpty:
             let known = cluster.dataCentres.joined(separator: ", ")
             throw value.error("the cluster has no data centre '\(name)'", "its data centres are \(known)")
-        case .machine(let name) where cluster.nodes(onMachine: name).isEmpty:
+        case .machine(let name) where nodes.isEmpty:
             throw value.error(
                 "the cluster has no machine '\(name)'", "with 'nodes-per-machine', its machines are m1, m2 and so on")
         case .leader(let shard) where Int(shard.rawValue) > cluster.shards,
@@ -120,12 +123,6 @@ struct FaultFormat {
         case .all, .city, .dataCentre, .machine, .leader, .follower, .busiest, .random: break
         }
         return target
-    }
-
-    private func check(_ nodes: [NodeID], _ value: YAMLValue, _ cluster: Scenario.Cluster) throws(ConfigurationError) {
-        let count = cluster.nodes + added.count
-        guard let node = nodes.first(where: { Int($0.rawValue) > count }) else { return }
-        throw value.error("the cluster has no node \(node)", "its nodes are 1 to \(count)")
     }
 
     /// `Beijing`, `[Beijing, Shanghai]`, or `{city: Beijing, count: 2, rebalance: false}`. The count is for each city.

@@ -18,13 +18,8 @@ extension Fault {
     ///
     /// - Parameter all: the nodes of the cluster.
     package func fixedNodes(of all: [NodeID]) -> [NodeID] {
-        switch scope {
-        case .nodes(let target), .links(.around(let target)), .links(.clients(let target)):
-            all.filter(target.numbers.contains)
-        case .links(.between(let one, let other, _)): all.filter((one.numbers + other.numbers).contains)
-        case .links(.ring): all
-        case .participant, .cluster: []
-        }
+        let named: [NodeID] = targets.flatMap(\.numbers)
+        return scope == .links(.ring) ? all : all.filter { named.contains($0) }
     }
 }
 

@@ -121,8 +121,7 @@ package enum Fault: Codable, Hashable, Sendable {
         /// What a report calls this kind of step where it names no target.
         package var noun: String {
             switch self {
-            case .kill, .pause, .partition, .restart, .wipe, .command: rawValue
-            case .powerOff: "power-off"
+            case .kill, .pause, .powerOff, .partition, .restart, .wipe, .command: name
             case .slow: "slow links"
             case .reset: "connection resets"
             case .disk: "disk fault"
