@@ -22,9 +22,7 @@ package struct StorageRecord: Codable, Sendable {
         var text: String {
             let megabytes = [residentBytes, peakBytes, diskBytes].map { ($0 / 1_000_000).grouped }
             let cells = [payments.grouped] + megabytes[..<2] + [cpuMicros.short, Int(perSecond).grouped]
-            let row = Table(
-                Self.columns, rows: [cells + [megabytes[2], restartSeconds.short]], right: Array(Self.columns.indices))
-            return String(row.text.split(separator: "\n")[1])
+            return Table.row(Self.columns, cells + [megabytes[2], restartSeconds.short])
         }
     }
 

@@ -74,7 +74,7 @@ extension ProgramRun {
 
     private func areTrapsOver(missed: [Trap]) -> Bool {
         // A program shows its roles with its first requests.
-        guard state == .active, awaitsTraps, clock.now > record.began + 2 else { return false }
+        guard state == .active, clock.now > record.began + 2 else { return false }
         // A fault before its time-out would excuse an answer that the bank has not sent again.
         if traps.hits.contains(where: { $0.trap == .failedAnswers && clock.now < $0.time + ProgramRecord.responseTime })
         {
