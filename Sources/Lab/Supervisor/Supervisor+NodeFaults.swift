@@ -68,7 +68,7 @@ extension Supervisor {
     }
 
     /// Throws an error if a fault cannot begin, or if payments would be lost by it.
-    func check(_ fault: ActiveFault, _ status: ClusterStatus, acceptsLoss: Bool = false) throws(Failure) {
+    func check(_ fault: ActiveFault, _ status: ClusterStatus, acceptsLoss: Bool) throws(Failure) {
         let nodes = fault.nodes
         func runs(_ name: String) -> Bool { now[name]?.isRunning == true || now.fault(stopping: name) != nil }
         if now.isElsewhere, fault.kind.needsNodesHere {

@@ -59,10 +59,7 @@ struct TargetOptions: ParsableArguments {
 
     var workspace: Workspace { location.workspace }
 
-    /// - Parameter text: a target to read instead of the command's argument.
-    func read(_ text: String? = nil) throws -> Target {
-        try Target.read(text ?? target)
-    }
+    func read() throws -> Target { try Target.read(target) }
 
     /// The nodes whose processes a command wants to start or signal.
     func nodes() async throws -> [NodeID] {

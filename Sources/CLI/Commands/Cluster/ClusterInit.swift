@@ -87,12 +87,12 @@ struct AdminRestore: AsyncParsableCommand {
             try await SupervisorClient.noting(workspace).startAll(forRestore: true)
             return try await restoreNow()
         }
-        try await Supervisor.run(workspace, creating: nil, cpus: nil, progress: { Terminal.note($0) }) { supervisor in
+        try await Supervisor.run(workspace, progress: { Terminal.note($0) }) { supervisor in
             if let ports { try workspace.changePorts(base: ports) }
             try await supervisor.startAll(forRestore: true)
             try await restoreNow()
             try? await supervisor.awaitHealth(timeout: timeout.duration)
-            _ = try await supervisor.stopAll()
+            try await supervisor.stopAll()
         }
         output.remark("the nodes are stopped again: 'suanpan cluster up' starts the cluster")
     }

@@ -22,7 +22,7 @@ struct LinkOptions: ParsableArguments {
         }
         let nodes = try options.read()
         guard let to else { return .around(nodes) }
-        return .between(nodes, try options.read(to), isOneWay: oneWay)
+        return .between(nodes, try Target.read(to), isOneWay: oneWay)
     }
 }
 
