@@ -95,7 +95,7 @@ extension Supervisor {
     /// Stops the node if it runs, starts it, and waits until it responds. Returns `false` if a fault stops the node.
     private func replace(_ node: NodeID, runs: Bool, _ progress: @Sendable (String) -> Void) async throws -> Bool {
         let child = Child.node(node)
-        guard let entry = try workspace.state().node(node) else { throw Failure.usage("there is no node \(node)") }
+        guard try workspace.state().node(node) != nil else { throw Failure.usage("there is no node \(node)") }
         if runs, now.fault(stopping: child.name) == nil {
             progress("node \(node): stopping")
             if await !terminate([node]).isEmpty { progress("node \(node): killed, because it did not stop in time") }
@@ -113,9 +113,7 @@ extension Supervisor {
             try requireRunning()
             if now.fault(stopping: child.name) != nil { return true }
             if let status = now[node], !status.isRunning { throw status.failure("while starting", in: workspace) }
-            guard let seen = try await workspace.survey().nodes.first(where: { $0.id == entry.id }) else {
-                return false
-            }
+            guard let seen = try await workspace.survey().nodes.first(where: { $0.id == node }) else { return false }
             // A node on an empty disk has no status before its shards have leaders. It says why it waits.
             return seen.accepted != nil || seen.why != nil && !workspace.hasData(node)
         }

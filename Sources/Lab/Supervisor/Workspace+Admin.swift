@@ -89,7 +89,8 @@ extension SupervisorClient: ProcessControl {
 
 extension ClusterStatus {
     fileprivate mutating func add(_ supervision: Supervision?, _ state: ClusterState) {
-        if state.hasBanks, isElsewhere != true, nodes.contains(where: { $0.state != .stopped }) {
+        let isAnyNodeUp: Bool = nodes.contains { $0.state != .stopped }
+        if state.hasBanks, isElsewhere != true, isAnyNodeUp {
             let process = supervision?[Child.banks().name].flatMap { $0.isRunning ? $0 : nil }
             banks = Banks(pid: process?.pid, authorising: process == nil ? 0 : process?.report?.participants)
             if process?.isPaused == true { banks?.isPaused = true }
@@ -103,9 +104,9 @@ extension ClusterStatus {
             if process?.isPaused == true { gateway.isPaused = true }
             return gateway
         }
-        if !gateways.isEmpty, nodes.contains(where: { $0.state != .stopped }) { self.gateways = gateways }
+        if !gateways.isEmpty, isAnyNodeUp { self.gateways = gateways }
         let cards = [Child.cardLink, .issuer].compactMap { supervision?[$0.name] }
-        if !cards.isEmpty, nodes.contains(where: { $0.state != .stopped }) {
+        if !cards.isEmpty, isAnyNodeUp {
             isCardLinkReady = cards.allSatisfy { $0.isRunning && !$0.isPaused && $0.report != nil }
         }
         if let faults = supervision?.faults, !faults.isEmpty { self.faults = faults.map(\.text) }

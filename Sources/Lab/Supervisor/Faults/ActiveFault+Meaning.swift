@@ -12,12 +12,12 @@ extension ActiveFault {
     /// - Parameter children: the names of the supervisor's children.
     package init(_ fault: Fault, in status: ClusterStatus, children: [String] = []) throws(Failure) {
         switch fault {
-        case .kill(let target): self.init(.kill, .kill, "kill", of: try target.nodes(in: status))
-        case .pause(let target): self.init(.pause, .pause, "pause", of: try target.nodes(in: status))
-        case .powerOff(let target): self.init(.powerOff, .powerOff, "power-off", of: try target.nodes(in: status))
-        case .wipe(let target): self.init(.wipe, .wipe, "wipe", of: try target.nodes(in: status))
+        case .kill(let target): self.init(.kill, .kill, of: try target.nodes(in: status))
+        case .pause(let target): self.init(.pause, .pause, of: try target.nodes(in: status))
+        case .powerOff(let target): self.init(.powerOff, .powerOff, of: try target.nodes(in: status))
+        case .wipe(let target): self.init(.wipe, .wipe, of: try target.nodes(in: status))
         case .restart(let target, let program):
-            self.init(.restart, .restart, "restart", of: try target.nodes(in: status))
+            self.init(.restart, .restart, of: try target.nodes(in: status))
             self.program = program
             if let program { text += " with \(program)" }
         case .bank(nil):
@@ -29,8 +29,7 @@ extension ActiveFault {
                 action = .kill
                 holds = ["bank-\(bank)"]
             }
-        case .centralBank:
-            self.init(kind: .centralBank, nodes: [], text: "outage of the central bank", stopsCentralBank: true)
+        case .centralBank: self.init(kind: .centralBank, nodes: [], text: fault.kind.noun, stopsCentralBank: true)
         case .gateway(let number):
             let name = Child.gateway(number).name
             self.init(kind: .gateway, nodes: [], text: "kill of gateway \(number)", action: .kill, holds: [name])
@@ -42,7 +41,7 @@ extension ActiveFault {
             let text = "\(inside.text(count: inside.count))\(delay) at the gateway"
             self.init(kind: fault.kind, nodes: [], text: text, insideGateways: inside)
         // The experiment changes the day itself.
-        case .day: self.init(kind: .day, nodes: [], text: "change of the business day")
+        case .day: self.init(kind: .day, nodes: [], text: fault.kind.noun)
         // The experiment also executes the command. It may end the processes, as a failing disk does.
         case .command(let target, let command):
             let nodes = try target.nodes(in: status)
@@ -64,9 +63,8 @@ extension ActiveFault {
             var way = NodeFaults.Way()
             way.isPartitioned = fault.kind == .partition
             way.breaks = fault.kind == .reset
-            let name = way.breaks ? "connection resets" : "partition"
             self.init(
-                kind: fault.kind, nodes: links.nodes, text: "\(name) \(links.text)",
+                kind: fault.kind, nodes: links.nodes, text: "\(fault.kind.noun) \(links.text)",
                 parts: links.parts(way, isDouble: true))
         case .slow(let meant, let pace):
             let links = try FaultyLinks(meant, in: status)
@@ -114,8 +112,8 @@ extension ActiveFault {
     }
 
     /// A fault of the processes of nodes.
-    fileprivate init(_ kind: Fault.Kind, _ action: Action, _ name: String, of nodes: [NodeID]) {
-        self.init(kind: kind, nodes: nodes, text: "\(name) of \(nodes.named)", action: action)
+    fileprivate init(_ kind: Fault.Kind, _ action: Action, of nodes: [NodeID]) {
+        self.init(kind: kind, nodes: nodes, text: "\(kind.noun) of \(nodes.named)", action: action)
         if action != .restart { holds = nodes.map { Child.node($0).name } }
     }
 }
