@@ -64,6 +64,7 @@ nav:
   - Test and plan:
       - operating/chaos.md
       - operating/verdicts.md
+      - operating/layout.md
       - operating/capacity-planning.md
   - Integrate:
       - test-your-integration.md
