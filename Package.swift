@@ -130,7 +130,7 @@ let sources: [Target] = [
         "Text", "Wire", "Workload", "DequeModule", "NIOCore", "NIOPosix"),
     coldLibrary(
         "Lab/Scenarios", imports: "ClearingModel", "CommandSupport", "Configuration", "Embedded", "Faults", "Text",
-        "Yams"),
+        "Workspace", "Yams"),
     coldLibrary(
         "Lab/Verdicts", imports: "Admin", "Audit", "ClearingModel", "Faults", "GatewayModel", "Reports", "Scenarios",
         "Settlement", "Text", "Wire", "Workload", "Workspace"),
@@ -139,7 +139,8 @@ let sources: [Target] = [
         "Digests", "FX", "Faults", "Files", "GatewayModel", "GatewayStore", "HTTP", "Scenarios", "SuanpanClient",
         "Supervisor", "Text", "Verdicts", "Wire", "Workload", "Workspace", "NIOCore", "ServiceLifecycle"),
     coldLibrary(
-        "Lab/Benchmarks", imports: "Admin", "ClearingModel", "CommandSupport", "Embedded", "Files", "HTTP", "Runner",
+        "Lab/Benchmarks", imports: "Admin", "ClearingModel", "CommandSupport", "Embedded", "Faults", "Files", "HTTP",
+        "Runner",
         "Scenarios", "SuanpanClient", "Supervisor", "Text", "Verdicts", "Wire", "Workload", "Workspace",
         "ServiceLifecycle"),
     coldLibrary(
@@ -239,7 +240,7 @@ let tests: [Target] = [
     test("ProductsTests", imports: "ClearingModel", "Codes", "Products"),
     test("RaftTests", isOptimised: true, resources: [.copy("Scripts")], imports: "ClearingModel", "Raft", "Wire"),
     test("SanitizerTests", isOptimised: true),
-    test("ScenariosTests", imports: "ClearingModel", "Configuration", "Faults", "Scenarios"),
+    test("ScenariosTests", imports: "ClearingModel", "Configuration", "Faults", "Scenarios", "Text"),
     test(
         "SettlementTests", imports: "ClearingModel", "ClientCore", "ISO20022", "Ledger", "Settlement", "TestKit",
         "Text", "ToolTestKit", "Wire"),

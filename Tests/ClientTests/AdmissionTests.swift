@@ -121,6 +121,28 @@ struct AdmissionTests {
         world.cluster.responseDelay = UInt16(50 + milliseconds * 3 / 2)
     }
 
+    @Test(arguments: [(200, 20), (380, 12)])
+    mutating func aDistantQuorumIsNoQueueFromTheFirstPayment(milliseconds: Int, rate: Int) {
+        (capacity, latency) = (100, milliseconds)
+        world.cluster.outcome = { _ in .reserved }
+        world.cluster.quorumRoundTrip = UInt16(milliseconds)
+        world.cluster.responseDelay = UInt16(milliseconds + 10)
+        run(5_000, offering: [1: rate])
+        world.completions = []
+        run(3_000, offering: [1: rate])
+        #expect(shed.count == 0 && world.core.waitingRequests == 0)
+    }
+
+    @Test mutating func anOverloadOfADistantQuorumIsShed() throws {
+        latency = 200
+        world.cluster.quorumRoundTrip = 200
+        run(5_000, offering: [1: 20])
+        world.completions = []
+        run(1_000, offering: [1: 20])
+        #expect(world.completions.count - shed.count == 10_000)
+        #expect(try #require(waits.max()) < 700)
+    }
+
     @Test mutating func aSlightOverloadIsNoLongerWay() throws {
         (latency, capacity) = (100, 16)
         run(2_000, offering: [1: 10])

@@ -41,6 +41,7 @@ final class ScriptedCluster {
     var map: ClusterMap
     var mapRequests = 0
     var responseDelay: UInt16 = 0
+    var quorumRoundTrip: UInt16 = 0
     var nodes: [Node]
     /// Leader of each group by position; `nil` = none at the moment.
     var leaders: [Int?]
@@ -96,6 +97,7 @@ final class ScriptedCluster {
     private func reply(_ connection: UInt32, at node: Int, _ build: (inout WireWriter) -> Void) {
         if nodes[node].losesReplies { return }
         var writer = WireWriter()
+        writer.version = .second
         build(&writer)
         if nodes[node].holdsReplies {
             nodes[node].held.append((connection, writer.bytes))
@@ -149,7 +151,7 @@ final class ScriptedCluster {
                 decisions.withUnsafeBufferPointer {
                     Decisions.encode(
                         .submitReply, request: header.request, shard: submit.shard, $0, responseDelay: responseDelay,
-                        into: &writer)
+                        quorumRoundTrip: quorumRoundTrip, into: &writer)
                 }
             }
         case .position:
@@ -182,6 +184,8 @@ final class ScriptedCluster {
                 return reply(connection, at: node) { refusal.encode(request: header.request, into: &$0) }
             }
             nodes[node].subscriptions.append((connection, header.request, subscription))
+        case .unsubscribe:
+            nodes[node].subscriptions.removeAll { ($0.connection, $0.request) == (connection, header.request) }
         default: preconditionFailure("unexpected \(header.type)")
         }
     }

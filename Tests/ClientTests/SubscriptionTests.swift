@@ -32,6 +32,24 @@ struct SubscriptionTests {
         #expect(world.received[0].lines[0].decision.outcome == .accepted)
     }
 
+    @Test("moves to a new leader once that has replied, and ends at the follower", arguments: [true, false])
+    func newLeader(pays: Bool) throws {
+        var world = subscribed()
+        let debtor = payment(world).id.debtor.rawValue
+        let (old, new) = (world.leader(of: debtor), world.follower(of: debtor))
+        world.lead(debtor, new)
+        for round in 1...UInt64(30) {
+            world.cluster.publish([], of: shard, next: 9)
+            if pays { world.submit(round, debtor: debtor) }
+            world.step(100)
+        }
+        let publishers = world.cluster.nodes.indices.filter {
+            world.cluster.nodes[$0].subscriptions.contains { $0.subscription.shard == shard }
+        }
+        #expect(publishers == [pays ? new : old])
+        #expect(world.cluster.publisher(of: shard)?.next == Ordinal(pays ? 9 : 5))
+    }
+
     @Test("goes on from its cursor at another replica when a node dies")
     func deadNode() throws {
         var world = subscribed()

@@ -81,7 +81,7 @@ extension RealProcesses {
         #expect(over.code == 1 && over.json["outcome"] as? String == "debtorTimeout", "\(over)")
         let silence = try story(silent)
         #expect(silence.code == 1 && silence.out.contains("debtorTimeout (AB11, retryable) at "), "\(silence)")
-        #expect(silence.out.contains("no authorisation response from bank 17 in time (AB11)"), "\(silence)")
+        #expect(silence.out.contains("no response from bank 17 was recorded in time (AB11)"), "\(silence)")
         #expect(silence.out.contains("wait a moment, then run 'suanpan payment resume"), "\(silence)")
         for line in ["reserved; awaiting 17\n", "debtorTimeout\n"] {
             try eventually("the subscriber hears '\(line)'") { subscriber.out.contains("CNY 52.00 to 2  \(line)") }

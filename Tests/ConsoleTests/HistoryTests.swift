@@ -14,8 +14,7 @@ struct HistoryTests {
         var history = ConsoleHistory()
         var status: ClusterStatus
         var faults: [ActiveFault] = []
-        var load: LoadInterval?
-        private var time: UInt64 = 7_000_000_000_000
+        private(set) var time: UInt64 = 7_000_000_000_000
 
         init() throws {
             let groups = (0...2).map { id in
@@ -44,9 +43,7 @@ struct HistoryTests {
             for _ in 0..<times {
                 time += 500_000_000
                 status.nodes[0].accepted = (status.nodes[0].accepted ?? 0) + accepted
-                var snapshot = ClusterSnapshot(time: time, status: status, faults: faults, allowsFaults: true)
-                snapshot.load = load
-                history.add(snapshot)
+                history.add(ClusterSnapshot(time: time, status: status, faults: faults, allowsFaults: true))
             }
         }
 
@@ -82,12 +79,9 @@ struct HistoryTests {
         var watch = try Watch()
         var second = LoadInterval()
         (second.p50Ms, second.p99Ms, second.maxMs) = (70, 300, 400)
-        // An earlier load has left this.
-        watch.load = second
         watch.poll(2)
         #expect(watch.html.contains("start a load"))
-        watch.load?.number = 1
-        watch.poll()
+        watch.history.add(second, at: Double(watch.time) / 1e9)
         #expect(watch.html.contains(">p50: 70 ms<") && watch.html.contains(">p99: 300 ms<"))
         watch.poll(8)
         #expect(watch.html.contains(">p50: none<"))

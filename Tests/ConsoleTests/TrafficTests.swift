@@ -4,6 +4,7 @@ import SuanpanConsole
 import SuanpanReports
 import SuanpanTestKit
 import SuanpanWire
+import SuanpanWorkload
 import SuanpanWorkspace
 import Testing
 
@@ -30,11 +31,32 @@ struct TrafficTests {
         let busy = meters(cpu: 11, [.accepted: 5_900, .voided: 70, .reserved: 999, .debtorOffline: 45, .amountZero: 5])
         // Node 2 has started again.
         state.update([1: busy, 2: meters(cpu: 0.1, [.accepted: 50])], time: 2_000_000_000)
-        #expect(state["health"].contains("1,000 of 1,000 payments served"))
+        #expect(state["health"].contains("1,000 payments decided start a load to measure the availability"))
         #expect(state["rejections"].hasSuffix("of all debtor offline AB07 45 4.5% amount zero AM01 5 0.5%"))
         #expect(state["nodes"].contains("1 Beijing-A 50% 250 MB 5.0 MB/s 0.0 MB 2 Beijing-A 5% 250 MB"))
         state.update([1: busy], time: 32_000_000_000)
         #expect(state["rejections"] == "No payment was rejected.")
+    }
+
+    @Test func aPartialOutageShowsOfferedAgainstServed() throws {
+        var (state, snapshot) = (ConsoleState(), try ScriptedCluster().snapshot())
+        // An earlier load has left this second.
+        snapshot.load = LoadInterval()
+        snapshot.load?.offered = 999
+        state.update(snapshot)
+        for number in 1...15 {
+            var second = LoadInterval()
+            (second.number, second.offered, second.accepted, second.maxMs, second.p99Ms) = (number, 200, 120, 9, 9)
+            (second.unknown, second.inFlight) = (number > 10 ? 80 : 0, 80 * min(number, 10))
+            second.waitingMs = Double(number) * 1_000
+            (snapshot.load, snapshot.time) = (second, UInt64(number) * 1_000_000_000)
+            // The console polls twice a second.
+            for _ in 0..<2 { state.update(snapshot) }
+            state.update([1: NodeMeters("")], time: snapshot.time)
+        }
+        let served = "availability 60% for the load 1,800 of 3,000 offered payments served: 800 waiting, 400 without"
+        #expect(state["health"].contains(served))
+        #expect(state["charts"].contains("still waiting: 15 s") && state["charts"].contains("lowest availability: 60%"))
     }
 
     @Test func aClusterThatIsDownIsNeitherGreenNorFresh() throws {
@@ -64,7 +86,7 @@ struct TrafficTests {
         for name in ["payments", "rejections", "banks", "clearing"] { #expect(html(name).contains("class='old'")) }
     }
 
-    @Test func refusalsLowerTheAvailabilityAndNotTheUptime() throws {
+    @Test func refusalsAreCountedAndDoNotLowerTheUptime() throws {
         var (state, snapshot) = (ConsoleState(), try ScriptedCluster().snapshot())
         snapshot.status.gateways = []
         state.update(snapshot)
@@ -76,7 +98,7 @@ struct TrafficTests {
             lines.append("suanpan_shard_failed_payments_total{shard=\"1\",cause=\"refused\"} \(second)\n")
             state.update([1: NodeMeters(lines.joined())], time: second * 1_000_000_000)
         }
-        #expect(state["health"].contains("Uptime, last 30 s 100%") && state["health"].contains("availability 75%"))
+        #expect(state["health"].contains("Uptime, last 30 s 100%") && state["health"].contains("10 refused"))
     }
 
     @Test(arguments: [1, 2], ["stopped", "paused"])
@@ -93,7 +115,7 @@ struct TrafficTests {
         snapshot.status.gateways = running
         poll(at: 0)
         poll(at: 6)
-        #expect(state["health"].contains("payments served") && state["nodes"].contains("gateway 1 running"))
+        #expect(!state["health"].contains("may have failed") && state["nodes"].contains("gateway 1 running"))
 
         if word == "paused" {
             snapshot.status.gateways?[0].isPaused = true
@@ -104,13 +126,13 @@ struct TrafficTests {
         #expect(state["health"].contains("\(count - 1) of \(count) gateways running"))
         #expect(state["health"].contains("last 30 s \(count == 1 ? 75 : 100)%"))
         #expect(state["nodes"].contains("gateway 1 \(word)") && state["events"].contains("gateway 1 is \(word)"))
-        #expect(!state["health"].contains("payments served"))
+        #expect(state["health"].contains("may have failed"))
 
         snapshot.status.gateways = running
         poll(at: 20)
-        #expect(!state["health"].contains("payments served"))
+        #expect(state["health"].contains("may have failed"))
         poll(at: 40)
-        #expect(state["health"].contains("payments served"))
+        #expect(!state["health"].contains("may have failed"))
     }
 
     @Test func theLatestPaymentsAreFinalAndHaveNames() {

@@ -111,7 +111,7 @@ struct PermissionTests {
         try expect("D...M..O..", submit: ofCreditor.cancelling)
 
         // A new request needs a row.
-        let others: Set<FrameType> = [.hello, .goodbye, .refusal, .feed, .suspicion]
+        let others: Set<FrameType> = [.hello, .goodbye, .refusal, .feed, .suspicion, .unsubscribe]
         let requests = FrameType.allCases.filter { $0.rawValue < 64 && !"\($0)".hasSuffix("Reply") }
         #expect(tested == Set(requests).subtracting(others))
     }

@@ -185,7 +185,7 @@ def test_payments(browser):
     see(browser, "#rejections", "account insufficient funds AM04", 30)
     see(browser, '#banks [data-key="17"]', "online", 30)
     wait(browser, "that declines count as served",
-         lambda: re.search(r"\b(\d+,\d+) of \1 payments served", text(browser, "#health")), 40)
+         lambda: re.search(r"\b(\d+,\d+) of \1 offered payments served", text(browser, "#health")), 40)
     wait(browser, "the resources of six nodes", lambda: text(browser, "#nodes").count("MB/s") == 6)
     see(browser, "#health", "1 of 1 gateways running")
     settle(browser)

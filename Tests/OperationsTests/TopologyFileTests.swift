@@ -226,7 +226,6 @@ struct TopologyFileTests {
 
     @Test(arguments: [
         ("[Beijing, Wuhan], milliseconds: 5", 31, "no node is in 'Wuhan'"),
-        ("[Beijing, Beijing], milliseconds: 5", 31, "'Beijing' appears twice"),
         ("[Beijing], milliseconds: 5", 21, "'between' does not name two cities"),
         ("[Beijing, Shanghai], milliseconds: 0", 56, "milliseconds is '0'"),
         ("[Beijing, Shanghai], milliseconds: 101", 56, "milliseconds is '101'"),

@@ -32,7 +32,7 @@ struct PayerAdviceTests {
                 + "'suanpan payment resume 17-1-20261123-42' before 2026-11-23 18:00 UTC")
         #expect(
             advice(.debtorTimeout, until: nil)
-                == "no authorisation response from bank 17 in time (AB11): wait a moment, and use a new id")
+                == "no response from bank 17 was recorded in time (AB11): wait a moment, and use a new id")
         #expect(
             advice(.blockedByAuthority)
                 == "stopped for a regulatory reason (RR04): do not try again, and contact the bank")
@@ -40,4 +40,15 @@ struct PayerAdviceTests {
         #expect(advice(.creditorUnknown, to: 99_999) == "unknown creditor 99999 (CNOR): correct it, and use a new id")
         #expect(advice(.creditorUnknown) == "unknown creditor (CNOR): correct it, and use a new id")
     }
+}
+
+@Test func aResponseThatWasRecordedLateBlamesNoBank() {
+    let id = TransactionID("24-1-20261123-7")!
+    func advice(_ outcome: Outcome, _ act: Act) -> String? {
+        outcome.advice(on: id, response: act, resuming: "", until: nil)
+    }
+    #expect(advice(.debtorTimeout, .accept)?.hasPrefix("approved, but recorded after the deadline (AB11)") == true)
+    #expect(advice(.creditorTimeout, .reject)?.hasPrefix("declined, but recorded after the deadline") == true)
+    #expect(advice(.debtorTimeout, .expire)?.hasPrefix("no response from bank 24 was recorded in time") == true)
+    #expect(advice(.accountBlocked, .reject)?.hasPrefix("declined by bank 24") == true)
 }

@@ -174,6 +174,46 @@ struct AuthorisationTests {
         #expect(stopped.availability == blamed.availability && stopped.availabilityWithQuorum.offered < 10)
     }
 
+    @Test("the journal and the slowest payments have the steps of a payment")
+    func steps() async throws {
+        struct Line: Decodable {
+            let due, final: UInt64
+            let reserved, answered: UInt64?
+        }
+        let cluster = try LoopbackCluster(behaviour: .init(bankTime: .milliseconds(30)))
+        defer { try? cluster.stop() }
+        var configuration = try Self.configuration(cluster, .rate(1_000, seconds: 0.3))
+        configuration.journalPath = "/tmp/suanpan-steps-\(getpid()).journal"
+        defer { unlink(configuration.journalPath!) }
+        let result = try await LoadRunner.run(configuration)
+        let lines = try LoadRunnerTests.lines(configuration.journalPath!).map {
+            try JSON.decode(Line.self, from: $0.utf8)
+        }
+        let dues = lines.map(\.due).sorted()
+        #expect((298_000...300_000).contains(dues[299] - dues[0]) && dues[0] > 1_700_000_000_000_000)
+        #expect(lines.allSatisfy { $0.final >= 30_000 && $0.reserved! <= $0.final && $0.answered! <= $0.final })
+        let slowest = try #require(result.slowest)
+        #expect(slowest[0].finalMs == Double(lines.map(\.final).max()!) / 1_000 && slowest[0].outcome == "accepted")
+        for (position, one) in slowest.enumerated() {
+            #expect(!slowest[..<position].contains { $0.shard == one.shard && $0.time.overlaps(one.time) })
+        }
+    }
+
+    @Test("a time-out that the table's response time causes is the bank's own", arguments: [5, 60_000])
+    func table(responseMs: Int) async throws {
+        let cluster = try LoopbackCluster(behaviour: .init(firstAnswer: .debtorTimeout))
+        defer { try? cluster.stop() }
+        var configuration = try Self.configuration(cluster, .rate(1_000, seconds: 0.2))
+        let csv = "id,share,p50Ms,p99Ms\n101,3,\(responseMs),\(responseMs)\n102,1,\(responseMs),\(responseMs)\n"
+        let table = try BankTable(InputFile(path: "banks.csv", bytes: Array(csv.utf8)))
+        (configuration.banks, configuration.population.banks) = (table, table.shares)
+        let result = try await LoadRunner.run(configuration)
+        let banks = try #require(result.banks)
+        #expect(banks[0].sent > 2 * banks[1].sent && banks[1].sent > 0 && banks.allSatisfy { $0.served == 0 })
+        #expect(banks.allSatisfy { $0.ownTimeouts == (responseMs == 5 ? 0 : $0.sent) })
+        #expect((result.availability.unserved[.bankTimeout] ?? 0 > 0) == (responseMs == 5))
+    }
+
     @Test("without a line the outcome is unknown")
     func silent() async throws {
         let cluster = try LoopbackCluster(behaviour: .init(bankTime: nil))
@@ -184,7 +224,7 @@ struct AuthorisationTests {
         defer { unlink(configuration.journalPath!) }
         let result = try await LoadRunner.run(configuration)
         #expect(result.sent == 300 && result.unknown == 300 && result.accepted == 0 && result.rejected.isEmpty)
-        #expect(Set(result.unanswered).count == 300)
+        #expect(Set(result.unanswered).count == 300 && result.p50Ms >= 500)
         let journal = LoadRunnerTests.lines(configuration.journalPath!)
         #expect(journal.count == 300 && journal.allSatisfy { $0.contains("\"outcome\":\"unknown\"") })
     }

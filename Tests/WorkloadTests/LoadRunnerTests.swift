@@ -159,7 +159,8 @@ struct LoadRunnerTests {
         // The user learns that the load waits, and sees the last replies. The gap lasts from the beginning to the end.
         let wait = try #require(lines.firstIndex { $0.hasPrefix("waiting up to 1 s for ") }, "\(lines)")
         #expect(wait < lines.count - 1 && result.longestOutageMs > 1_500, "\(lines) \(result)")
-        #expect(result.text.split(separator: "\n").contains { $0.hasPrefix("latency p50") && $0.hasSuffix(" -") })
+        #expect(result.p50Ms > 750 && result.p99WithQuorumMs == result.p99Ms, "refused payments have waited")
+        #expect(result.slowest?.allSatisfy { $0.finalMs > 750 && $0.reservedMs == nil } == true)
     }
 
     @Test("a refused certificate is reported, and the banks are not blamed for it")
@@ -196,7 +197,7 @@ struct LoadRunnerTests {
         let calls = Atomic<Int>(0)
         configuration.stops = { calls.add(1, ordering: .relaxed).newValue / 15 }
         let result = try await LoadRunner.run(configuration)
-        #expect(result.interrupted && result.sent > 0 && result.unknown == result.sent)
+        #expect(result.interrupted && result.sent > 0 && result.unknown + result.refusedCount == result.sent)
     }
 
     @Test("a cancelled load does not wait, and still has a result")
@@ -212,7 +213,7 @@ struct LoadRunnerTests {
         _ = await intervals.first { $0.sent > 0 }
         load.cancel()
         let result = try await load.value
-        #expect(result.interrupted && result.unknown == result.sent)
+        #expect(result.interrupted && result.unknown + result.refusedCount == result.sent && result.maxMs > 500)
     }
 
     @Test("a generator that is late but not busy was not the limit")

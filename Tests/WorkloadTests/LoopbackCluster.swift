@@ -314,6 +314,7 @@ private final class Server: SecureConnectionDelegate {
             known.statusCode = SubmitStatus.duplicate.rawValue
             return known
         }
+        precondition(!instruction.needsAuthorisation || instruction.error == nil, "the load sends well-formed payments")
         var outcome: Outcome = !instruction.needsAuthorisation ? .accepted : .reserved
         if instruction.id.debtor == behaviour.offline { outcome = .debtorOffline }
         if instruction.amount == 0, instruction.kind != .sign { outcome = .amountZero }

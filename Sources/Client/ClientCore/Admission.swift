@@ -65,6 +65,7 @@ struct Admission {
         var sum = Span.zero
         var count = 0
         var shortest: Span?
+        var distance: Span?
         /// The most records that were under way.
         var peak = 0.0
         var ended = 0.0
@@ -89,11 +90,15 @@ struct Admission {
 
     /// The leader has replied to an admitted request after `wait`, and has reserved so many of its payments.
     ///
-    /// - Parameter isRetry: whether the reply may belong to an earlier try. Then `wait` may be too short, and must not
-    ///   lower the base (Karn's algorithm).
+    /// - Parameters:
+    ///   - isRetry: whether the reply may belong to an earlier try. Then `wait` may be too short, and must not lower
+    ///     the base (Karn's algorithm).
+    ///   - distance: see `BaseDelay.distance`.
     mutating func replied(
-        after wait: Span, isRetry: Bool = false, reserved count: Int, responseDelay: Span, now: MonotonicTime
+        after wait: Span, isRetry: Bool = false, reserved count: Int, responseDelay: Span, distance: Span? = nil,
+        now: MonotonicTime
     ) {
+        if let distance { sample.distance = distance }
         if now != base.repliedAt { advance(to: now) }
         if now - base.repliedAt > Self.burstWait { servesSince = now }
         base.replied(after: wait, now: now)
@@ -108,6 +113,7 @@ struct Admission {
     mutating func advance(to now: MonotonicTime) {
         endReservations(now)
         guard now - sample.began >= Self.period, let shortest = sample.shortest else { return }
+        base.distance = sample.distance?.milliseconds ?? base.distance
         let hasNewWay = base.measureReplies(
             shortest: shortest.milliseconds, isWindowSmallest: window <= Self.smallestWindow,
             isWindowFull: sample.peak >= window)

@@ -18,9 +18,12 @@ struct BaseDelay {
     private static let promptQueue = Admission.target / 4
 
     /// The wait for a reply, and the banks' response delay, in milliseconds. They begin low, because a client may meet
-    /// a queue from its first payment on.
+    /// a queue from its first payment on. Only `distance` raises them at once.
     private(set) var reply = Admission.target / 2
     private(set) var response = 0.0
+    /// The round trips from the client to the leader, and from there to its quorum, in milliseconds. Both are the
+    /// shortest that were measured beside the payments, so they contain no queue of these.
+    var distance: Double = 0
     private var detour = Detour()
     /// When the replies last went on after a pause of more than a period. If a burst came before that pause too, the
     /// milliseconds by which it exceeded the period.
@@ -50,7 +53,7 @@ struct BaseDelay {
     ///   - isWindowSmallest: then this client causes no queue, so the disk or the network has become slower.
     /// - Returns: whether the way has become longer or shorter at once.
     mutating func measureReplies(shortest: Double, isWindowSmallest: Bool, isWindowFull: Bool) -> Bool {
-        reply = min(reply, shortest)
+        reply = min(max(reply, distance), shortest)
         if isWindowSmallest { reply += (shortest - reply) * Self.replyWeight }
         guard let new = detour.newBase(wait: shortest, base: reply, isWindowFull: isWindowFull) else { return false }
         // The response of a bank takes the same way through the log.
@@ -61,6 +64,8 @@ struct BaseDelay {
 
     /// If the leader replies promptly, a lasting response delay comes from the banks, and not from a queue.
     mutating func measureResponses(delay: Double, meanReply: Double) {
+        // A response takes the same way as a payment.
+        response = max(response, min(distance, delay))
         let isPrompt = meanReply < total(withResponse: false) + Self.promptQueue
         if isPrompt || delay < response { response += (delay - response) * Self.responseWeight }
     }

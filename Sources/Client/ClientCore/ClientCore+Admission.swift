@@ -59,13 +59,14 @@ extension ClientCore {
     }
 
     @inline(__always)
-    mutating func measure(_ slot: Int32, _ decisions: Decisions, _ now: MonotonicTime) {
+    mutating func measure(_ slot: Int32, _ decisions: Decisions, from node: Int, _ now: MonotonicTime) {
         guard slab.entries[Int(slot)].admitted > 0 else { return }
         admissions[Int(slab.entries[Int(slot)].route)].replied(
             after: now - slab.entries[Int(slot)].sentAt,
             isRetry: slab.entries[Int(slot)].inDoubt || slab.entries[Int(slot)].mayBeLogged,
             reserved: (0..<decisions.count).count { decisions[$0].outcomeCode == Outcome.reserved.rawValue },
-            responseDelay: .milliseconds(UInt64(decisions.responseDelay)), now: now)
+            responseDelay: .milliseconds(UInt64(decisions.responseDelay)),
+            distance: nodes[node].distance + .milliseconds(UInt64(decisions.quorumRoundTrip)), now: now)
     }
 
     /// The leader has refused a request as `overloaded`. Returns whether the client gives it up.

@@ -11,6 +11,8 @@ import SuanpanWire
 extension ClientCore {
     /// Requests of payments have smaller ids.
     private static let feedBit: UInt64 = 1 << 63
+    /// How long a feed stays at a replica that serves it. Leaders may change several times after a fault.
+    private static let shortestStay: MonotonicTime.Span = .seconds(2)
 
     /// Subscribes to a participant's notifications. The events come in `ClientOutput.feeds` with this token.
     ///
@@ -37,10 +39,28 @@ extension ClientCore {
         for at in streams.indices where !streams[at].isOver {
             if let connection = streams[at].connection {
                 keepWitness(of: at, beside: connections[connection].node, now, &out)
+                returnToLeader(at, from: connection, now, &out)
             } else if now >= streams[at].retryAt {
                 subscribeAtReplica(at, now, &out)
             }
         }
+    }
+
+    /// A follower learns of a commit one way later than its leader. So a feed that a failover has left at a follower
+    /// would delay each authorisation twice: the bank's request, and the payer's outcome.
+    private mutating func returnToLeader(_ at: Int, from old: Int, _ now: MonotonicTime, _ out: inout ClientOutput) {
+        let route: Int = Int(streams[at].subscription.shard.rawValue)
+        let leader: Int = routes[route].leader
+        guard leader != connections[old].node, leader != Route.unknown, outputs[old].version >= .second,
+            streams[at].failures == 0, routes[route].confirmedAt > streams[at].subscribedAt + Self.shortestStay,
+            now - routes[route].confirmedAt < configuration.silence, !nodes[leader].isMissed,
+            room(identity: streams[at].identity, node: leader) != nil
+        else { return }
+        let request: UInt64 = request(of: at)
+        outputs[old].frame(.unsubscribe, request: request) { _ in }
+        markDirty(old)
+        (streams[at].connection, streams[at].leader) = (nil, leader)
+        subscribeAtReplica(at, now, &out)
     }
 
     /// A bank keeps a connection to a second replica, which tells it when the first one falls silent.

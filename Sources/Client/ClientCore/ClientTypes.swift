@@ -45,6 +45,8 @@ package struct ClientConfiguration: Sendable {
     /// How often the client requests the cluster map without a cause. It must learn of new nodes before all those that
     /// it knows are gone.
     package var mapInterval = Span.seconds(10)
+    /// The city of each identity, if its messages are to take the topology's simulated distances. `nil` = it has none.
+    package var cities: [String?] = []
     /// Seed for the jitter of backoffs.
     package var seed: UInt64 = 1
 

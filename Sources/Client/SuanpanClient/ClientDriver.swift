@@ -31,6 +31,9 @@ package final class ClientDriver: NIOScheduledCallbackHandler {
     private var identities: [IdentityContext]
     private let buffers = TLSBuffers()
     private var links: [SecureConnection?]
+    /// The simulated distance of each link that has one, by its token.
+    private var distances: [UInt64: MonotonicTime.Span] = [:]
+    private var delayed: DelayLine = DelayLine()
     private weak var owner: (any ClientDriverOwner)?
     /// Connections that are being made, and those that are queued. A node ends handshakes when there are too
     /// many at a time, so a client with thousands of connections would never get in.
@@ -92,6 +95,13 @@ package final class ClientDriver: NIOScheduledCallbackHandler {
         }
     }
 
+    /// Ends all requests that are due by this time, as their deadlines would. Only `close` may follow.
+    package func expire(by deadline: MonotonicTime) {
+        core.tick(now: deadline, &out)
+        out.actions = []
+        act()
+    }
+
     // MARK: - What the owner submits
 
     package func submit(
@@ -135,7 +145,8 @@ package final class ClientDriver: NIOScheduledCallbackHandler {
 
     /// Sets the timer of the next tick, unless an earlier one is set.
     private func scheduleTick() {
-        let due = tickedAt + min(core.tickInterval, owner?.tickInterval ?? .seconds(1))
+        let interval = delayed.isEmpty ? owner?.tickInterval ?? .seconds(1) : DelayLine.interval
+        let due = tickedAt + min(core.tickInterval, interval)
         if let nextTick, nextTick.due <= due { return }
         nextTick?.timer.cancel()
         // Without a pause between ticks, NIO would never poll its sockets.
@@ -157,19 +168,39 @@ package final class ClientDriver: NIOScheduledCallbackHandler {
     private func iterate(isTick: Bool) {
         isIterationScheduled = false
         guard !isClosed else { return }
+        var written: [SecureConnection] = distances.isEmpty ? [] : releaseDelayed()
         act()
         owner?.driverWillSend(self, now: Clocks.monotonic(), isTick: isTick)
         act()
         // Write only after `core.flush` has returned. A write may find a broken connection, and then it calls the core.
         // This must not happen while the core is still in `flush`.
-        var written: [SecureConnection] = []
         core.flush { connection, bytes in
             guard let link = links[Int(connection.rawValue)] else { return }
+            if !distances.isEmpty, let distance = distances[link.token] {
+                return delayed.hold(bytes, of: link, isIncoming: false, for: distance)
+            }
             link.send([.bytes(bytes)])
             written.append(link)
         }
         for link in written { link.flush() }
         scheduleTick()
+    }
+
+    /// Passes on the bytes that have travelled their distance. Returns the links that have something to write.
+    private func releaseDelayed() -> [SecureConnection] {
+        let now: MonotonicTime = Clocks.monotonic()
+        var written: [SecureConnection] = []
+        while let packet = delayed.takeDue(at: now) {
+            guard isCurrent(packet.link) else { continue }
+            if packet.isIncoming {
+                let connection = ConnectionID(UInt32(packet.link.token))
+                packet.bytes.withUnsafeBytes { core.received($0, on: connection, now: now, &out) }
+            } else {
+                packet.link.send([.bytes(packet.bytes)])
+                written.append(packet.link)
+            }
+        }
+        return written
     }
 
     /// Carries out the core's actions and passes results to the owner. Both can cause new ones, so this repeats.
@@ -277,6 +308,11 @@ extension ClientDriver: SecureConnectionDelegate {
         }
         let link = try SecureConnection(context: identities[identity].tls, buffers: buffers, delegate: self)
         link.token = UInt64(connection.rawValue)
+        if let city = core.configuration.cities.dropFirst(identity).first ?? nil {
+            let distance: MonotonicTime.Span = core.topology.distance(
+                between: city, and: core.node(of: connection).city)
+            distances[link.token] = distance > .zero ? distance : nil
+        }
         link.receiveLargePieces()
         if links.count <= Self.fewConnections { link.keepBuffers() }
         links[Int(connection.rawValue)] = link
@@ -313,6 +349,9 @@ extension ClientDriver: SecureConnectionDelegate {
 
     package func connection(_ connection: SecureConnection, received bytes: UnsafeRawBufferPointer) {
         guard isCurrent(connection) else { return }
+        if !distances.isEmpty, let distance = distances[connection.token] {
+            return delayed.hold(Array(bytes), of: connection, isIncoming: true, for: distance)
+        }
         core.received(bytes, on: ConnectionID(UInt32(connection.token)), now: Clocks.monotonic(), &out)
     }
 

@@ -87,10 +87,13 @@ public struct ClusterTopology: Hashable, Sendable {
 
     /// How long a message has to take from one node to another. Zero if `distances` does not have their cities.
     public func distance(from one: NodeID, to other: NodeID) -> MonotonicTime.Span {
-        guard let here = node(one)?.city, let there = node(other)?.city,
-            let distance = distances.first(where: { $0.isBetween(here, there) })
-        else { return .zero }
-        return .milliseconds(UInt64(distance.milliseconds))
+        guard let here = node(one)?.city, let there = node(other)?.city else { return .zero }
+        return distance(between: here, and: there)
+    }
+
+    /// The same for two cities, or within one.
+    public func distance(between one: String, and other: String) -> MonotonicTime.Span {
+        .milliseconds(UInt64(distances.first { $0.isBetween(one, other) }?.milliseconds ?? 0))
     }
 }
 

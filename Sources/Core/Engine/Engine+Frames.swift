@@ -273,6 +273,7 @@ extension Engine {
         case .node: try serve(NodeRequest.self) { context.effects.nodeRequests.append(($0, reply)) }
         case .revocations: try serve(RevocationsRequest.self) { _ in links.send(context.sharedRevocations, to: reply) }
         case .subscribe: payments.subscriptions.subscribe(try Subscribe.decode(body), reply, connection)
+        case .unsubscribe: payments.subscriptions.unsubscribe(header.request, connection)
         case .goodbye: context.effects.close.append(connection.id)
         default:
             links.refuseAndClose(

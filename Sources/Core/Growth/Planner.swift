@@ -243,10 +243,14 @@ package struct Planner {
         }
         let nodes = census.reports.map(\.replica.node).filter { !map.leaving.contains($0) }
         guard let busiest = nodes.max(by: { load($0) < load($1) }), load(busiest) > threshold else { return nil }
+        // If all leaders are in one city, somebody has put them there.
+        let cities: [String?] = placements.map { map.topology.node($0.preferredLeader)?.city }
+        let isOneCity: Bool = cities.allSatisfy { $0 == cities[0] }
         var best: (peak: Double, change: PlannedChange)?
         for placement in placements where placement.preferredLeader == busiest {
             let moved = loads[Int(placement.shard.rawValue)]
             for node in placement.nodes.dropFirst() where nodes.contains(node) {
+                if isOneCity, map.topology.node(node)?.city != cities[0] { continue }
                 let peak = max(load(busiest) - moved, load(node) + moved)
                 guard peak <= (1 - Self.leaderGain) * load(busiest), peak < best?.peak ?? .infinity else { continue }
                 best = (peak, .prefer(leader: node, of: placement.shard))

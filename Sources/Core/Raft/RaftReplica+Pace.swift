@@ -88,7 +88,7 @@ extension RaftReplica {
     }
 
     /// The least time that is enough for the other voters of some quorum; `nil` if too few are connected and may vote.
-    private func fastestQuorum(by time: (PeerPace) -> MonotonicTime.Span) -> MonotonicTime.Span? {
+    package func fastestQuorum(by time: (PeerPace) -> MonotonicTime.Span) -> MonotonicTime.Span? {
         Quorum.fastest(in: memberships.current) { voter in
             voter == me ? .zero : paces.first { $0.node == voter.node && $0.mayVote }.map(time)
         }

@@ -11,13 +11,15 @@ struct RecordsFrameHead: BitwiseCopyable {
     var shard: UInt16
     /// See `Decisions.responseDelay`. It is 0 in a request.
     var delay: UInt16
-    var count: UInt32
+    var count: UInt16
+    /// See `Decisions.quorumRoundTrip`. It is 0 in a request, and in cluster version 1.
+    var roundTrip: UInt16
 
     /// Appends a whole frame.
     @inline(__always)
     static func encode(
         _ type: FrameType, request: UInt64, shard: ShardID, _ records: UnsafeRawBufferPointer, recordSize: Int,
-        delay: UInt16 = 0, into writer: inout WireWriter
+        delay: UInt16 = 0, roundTrip: UInt16 = 0, into writer: inout WireWriter
     ) {
         let (count, rest) = records.count.quotientAndRemainder(dividingBy: recordSize)
         precondition(rest == 0, "a part of a record")
@@ -25,7 +27,7 @@ struct RecordsFrameHead: BitwiseCopyable {
         let head = RecordsFrameHead(
             length: UInt32(MemoryLayout<RecordsFrameHead>.size + records.count), type: type.rawValue,
             version: writer.version.rawValue, request: request, shard: shard.rawValue, delay: delay,
-            count: UInt32(count))
+            count: UInt16(count), roundTrip: writer.version >= .second ? roundTrip : 0)
         writer.value(head)
         writer.raw(records)
     }
@@ -39,8 +41,11 @@ struct RecordsFrameHead: BitwiseCopyable {
         let shard: ShardID = try reader.id()
         let flags = try reader.u16()
         guard flags == 0 || isReply else { throw .invalid(field: "request flags", value: UInt64(flags)) }
-        let count = try reader.count("record count", atMost: Limits.maximumRecords)
-        guard count >= 1 else { throw .invalid(field: "record count", value: 0) }
+        let field: UInt32 = try reader.u32()
+        let count: Int = Int(isReply ? field & 0xFFFF : field)
+        guard count >= 1, count <= Limits.maximumRecords else {
+            throw .invalid(field: "record count", value: UInt64(count))
+        }
         let records = try reader.raw(count * recordSize)
         try reader.expectEnd()
         return (shard, count, records)
@@ -106,12 +111,15 @@ public struct Decisions {
     /// In milliseconds: how long the shard's fastest authorisations have lately taken, from the request to the bank's
     /// response. It grows when feeds and responses queue up. 0 = not known.
     public let responseDelay: UInt16
+    /// In milliseconds: the round trip from the leader to its nearest quorum, without queues. 0 = not known.
+    public let quorumRoundTrip: UInt16
 
     /// Reads the body of a `submitReply` or `queryReply`.
     public static func decode(_ body: UnsafeRawBufferPointer) throws(WireError) -> Decisions {
         let (shard, count, bytes) = try RecordsFrameHead.decode(body, recordSize: Decision.size, isReply: true)
         let delay = body.loadUnaligned(fromByteOffset: 2, as: UInt16.self)
-        return Decisions(shard: shard, count: count, bytes: bytes, responseDelay: delay)
+        let roundTrip: UInt16 = body.loadUnaligned(fromByteOffset: 6, as: UInt16.self)
+        return Decisions(shard: shard, count: count, bytes: bytes, responseDelay: delay, quorumRoundTrip: roundTrip)
     }
 
     /// A copy of one decision. Its `outcome` or `status` is `nil` if the code comes from a later version.
@@ -124,11 +132,11 @@ public struct Decisions {
     /// Appends a `submitReply` or `queryReply`. A query's status for an id is `decided`, `notFound` or `expired`.
     public static func encode(
         _ type: FrameType, request: UInt64, shard: ShardID, _ decisions: UnsafeBufferPointer<Decision>,
-        responseDelay: UInt16 = 0, into writer: inout WireWriter
+        responseDelay: UInt16 = 0, quorumRoundTrip: UInt16 = 0, into writer: inout WireWriter
     ) {
         RecordsFrameHead.encode(
             type, request: request, shard: shard, UnsafeRawBufferPointer(decisions), recordSize: Decision.size,
-            delay: responseDelay, into: &writer)
+            delay: responseDelay, roundTrip: quorumRoundTrip, into: &writer)
     }
 }
 

@@ -53,6 +53,8 @@ public enum FrameType: UInt8, Sendable, CaseIterable {
     case revocations = 55
     /// Nodes also send it to each other, unasked.
     case revocationsReply = 56
+    /// Ends the subscription with the same request id. It has no body and no reply. From cluster version 2 on.
+    case unsubscribe = 57
     // Between nodes
     case raft = 64
     case creditBatch = 65

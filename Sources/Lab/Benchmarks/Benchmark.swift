@@ -1,6 +1,7 @@
 import ServiceLifecycle
 import SuanpanCommandSupport
 import SuanpanEmbedded
+import SuanpanFaults
 import SuanpanFiles
 import SuanpanRunner
 import SuanpanScenarios
@@ -34,7 +35,7 @@ package struct Benchmark: Sendable {
     /// The load while nodes change between two measurements of the capacity, as a part of the first.
     private static let lightPart = 0.01
     /// What a payment takes on disk: in three logs, checkpoints and the journal, with a reserve.
-    private static let bytesPerPayment: UInt64 = 680
+    private static let bytesPerPayment: UInt64 = 750
 
     let root: String
     let commit: String
@@ -162,6 +163,7 @@ extension Scenario {
         let scaled = { (time: Double) in (time * seconds / usual).rounded(places: 3) }
         load.seconds = seconds
         load.rate = load.rate?.stretched(by: seconds / usual)
+        load.clock?.faster *= usual / seconds
         load.steady = scaled(load.steady)
         load.warmUp = min(load.warmUp, seconds / 4)
         for index in steps.indices {

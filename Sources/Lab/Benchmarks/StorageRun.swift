@@ -218,7 +218,7 @@ actor StorageRun {
         let limits = Evaluation.Service.self
         note("20,000 TPS beside repeats of old ids: availability, %", percent)
         check(percent >= limits.availability, "availability \(beside.availability.text) beside repeats of old ids")
-        check(beside.p99WaitMs <= limits.p99 * 1_000, "p99 over \(Int(limits.p99)) s beside repeats of old ids")
+        check(beside.p99Ms <= limits.p99 * 1_000, "p99 over \(Int(limits.p99)) s beside repeats of old ids")
         note("repeats a second", Double(counts.ended) / (1 + seconds))
         check(counts.decided == 0, "old ids were decided again")
     }

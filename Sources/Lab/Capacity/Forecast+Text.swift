@@ -1,6 +1,7 @@
 import SuanpanClearingModel
 import SuanpanReports
 import SuanpanRunner
+import SuanpanScenarios
 import SuanpanText
 
 /// The forecast for people. Terminal and report have the same sentences.
@@ -19,6 +20,19 @@ extension Forecast {
     private func lines(_ sentences: [String]) -> String { sentences.map { "\($0)\n" }.joined() }
 
     package var conclusion: [String] { answer + needs + remarks }
+
+    /// Says that the measured layout cannot survive what is asked, and what can. `nil` = it can.
+    private var impossibleSurvival: String? {
+        guard !survival.isPossible(in: record.cluster) else { return nil }
+        var larger: ClusterShape = record.cluster
+        larger.replicas = Limits.maximumReplicas
+        let more: String =
+            survival.isPossible(in: larger) || larger == record.cluster
+            ? "" : ", and more replicas there would not help"
+        let order: String = advice.map { " So the order is for another layout: \($0.cluster.shardsText)." } ?? ""
+        return "This layout cannot survive \(survival.name): \(record.cluster.shardsText) would have no quorum\(more)."
+            + order
+    }
 
     /// What the trials say about today's peak on the cluster in `--dir`. That needs no model.
     var answer: [String] {
@@ -57,9 +71,10 @@ extension Forecast {
 
     /// What to order, or why there is no advice.
     var needs: [String] {
-        guard let advice else { return (refusal?.lines ?? []) + (record.isComplete ? [distance] : []) }
+        let warning: [String] = impossibleSurvival.map { [$0] } ?? []
+        guard let advice else { return warning + (refusal?.lines ?? []) + (record.isComplete ? [distance] : []) }
         let cluster = advice.cluster
-        var lines = [order(advice), distance]
+        var lines = warning + [order(advice), distance]
         if advice.lacksHeadroom {
             let (headroom, verb) = ((1 - Sizing.usable).wholePercent, advice.isLowerBound ? "is known to" : "can")
             lines.append(
@@ -93,9 +108,10 @@ extension Forecast {
     private func order(_ advice: Advice) -> String {
         let events = requirements.events
         let origin = events == 1 ? "" : " (--peak \(Readable.whole(requirements.peak)) times --events \(events.plain))"
+        let assumption: String = requirements.https == nil ? "by our assumption, " : ""
         return "For a peak of \(Readable.whole(advice.peak)) TPS\(origin) within \(requirements.slo.name), you need "
             + "\(advice.cores.counted("core")): \(advice.cluster.machines.counted("machine")) for the nodes, each with "
-            + "\(advice.today.sizes.text)\(advice.gateways.map { "; \($0.text)" } ?? "")."
+            + "\(advice.today.sizes.text)\(advice.gateways.map { "; \(assumption)\($0.text)" } ?? "")."
     }
 
     private var distance: String {
@@ -106,14 +122,20 @@ extension Forecast {
         }
         return record.isElsewhere
             ? "The trials had this cluster's real latency between the cities: up to \(latency) one way."
-            : "The trials had a simulated latency of \(latency) between the cities, one way."
+            : "The trials had a simulated latency of \(record.layout?.topology == nil ? "" : "up to ")\(latency) "
+                + "between the cities, one way."
     }
 
     private func gateways(of advice: Advice) -> String {
         guard requirements.httpsShare > 0 else { return "No gateways are counted: no payment comes over HTTPS." }
-        guard advice.gateways != nil else {
+        guard let gateways = advice.gateways else {
             return "Gateways are not counted, because this run has measured none. If payments come over HTTPS, measure "
                 + "again with --https."
+        }
+        guard requirements.https != nil else {
+            return "The gateways, with \(gateways.cores) of these cores, are our assumption and not your requirement: "
+                + "\(requirements.httpsShare.percent) of the payments over HTTPS, \(requirements.bulkShare.percent) of "
+                + "them in bulk. Give your share with --https."
         }
         return "The gateways are for \(requirements.httpsShare.percent) of the payments over HTTPS, "
             + "\(requirements.bulkShare.percent) of them in bulk."

@@ -2,6 +2,7 @@ import SuanpanClearingModel
 import SuanpanFaults
 import SuanpanReports
 import SuanpanRunner
+import SuanpanScenarios
 import SuanpanText
 import SuanpanVerdicts
 
@@ -14,6 +15,9 @@ package struct PlanRecord: Codable, Hashable, Sendable {
     package var conditions: [String: String] = [:]
     /// The cluster of the curves.
     package var cluster: ClusterShape
+    /// Its topology file and the city of its leaders, and the banks of the trials. `nil` = the user has named none.
+    package var layout: Scenario.Cluster?
+    package var banks: BankTable?
     /// What commands need to find that cluster (`Workspace.dirOption`). `nil` = the plan has made clusters of its own.
     package var dirOption: String?
     /// Whether the nodes ran on other machines than the load. Otherwise they all shared one disk.

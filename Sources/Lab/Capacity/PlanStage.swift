@@ -87,9 +87,10 @@ package final class PlanStage: TrialCluster {
         self.log = log
         scenario.load.mix = record.mix
         scenario.load.largestDebtor = record.largestDebtor
+        scenario.bankTable = record.banks
         guard record.dirOption == nil else {
             // The user learns of a share that cannot be sent before anything has changed in the cluster.
-            var load = try await workspace.loadConfiguration(plan: .maximum(seconds: 1))
+            var load = try await workspace.loadConfiguration(plan: .maximum(seconds: 1), banks: record.banks)
             try scenario.load.configure(&load)
             testbed = try await AttachedCluster.attach(to: workspace, log: log)
             let children = try await testbed.supervisor.children()
@@ -101,11 +102,13 @@ package final class PlanStage: TrialCluster {
             return
         }
         (latency, cpus) = (record.latency, record.cpus)
-        var cluster = Scenario.Cluster()
-        cluster.nodes = record.cluster.nodes
-        cluster.cities = "\(record.cluster.cities)x1"
-        cluster.shards = record.cluster.shards
-        cluster.latency = record.latency.map { UInt32($0) }
+        var cluster: Scenario.Cluster = record.layout ?? Scenario.Cluster()
+        if cluster.topology == nil {
+            cluster.nodes = record.cluster.nodes
+            cluster.cities = "\(record.cluster.cities)x1"
+            cluster.shards = record.cluster.shards
+            cluster.latency = record.latency.map { UInt32($0) }
+        }
         cluster.cpus = record.cpus
         scenario.cluster = cluster
         log("making a cluster of \(cluster.nodes) nodes in \(workspace.root)")
@@ -128,12 +131,9 @@ package final class PlanStage: TrialCluster {
         await testbed.close(keepingFiles: keepsFiles)
         if keepsFiles, testbed.isDisposable { log("the cluster's files and logs stay in \(workspace.root)") }
         guard !testbed.isDisposable, needsBanks else { return }
-        // This has a task of its own, because the caller's may be cancelled.
-        let restoring = Task { [supervisor = testbed.supervisor, earlierBanks] in
-            guard let earlierBanks else { return try await supervisor.stop(Child.banks().name) }
-            try await supervisor.start(earlierBanks)
+        do { try await testbed.supervisor.restoreBanks(earlierBanks) } catch {
+            log("the banks are not as they were: \(error)")
         }
-        if case .failure(let error) = await restoring.result { log("the banks are not as they were: \(error)") }
     }
 
     // MARK: - Trials
@@ -161,12 +161,7 @@ package final class PlanStage: TrialCluster {
 
     package func trial(at rate: Double, seconds: Double, largestBank: Double?) async throws -> Trial {
         var experiment = try await experiment(at: rate, seconds: seconds)
-        if let largestBank {
-            experiment.configure = { [usual = experiment.configure] load in
-                usual(&load)
-                load.population.setLargestBank(largestBank)
-            }
-        }
+        if let largestBank { experiment.configure = { $0.population.setLargestBank(largestBank) } }
         let run = try await run(experiment)
         let alive = try await testbed.supervisor.status().shards.map { shard in
             let nodes = shard.replicas.filter { !lostNodes.contains($0) }
@@ -192,8 +187,6 @@ package final class PlanStage: TrialCluster {
         var experiment = Experiment(scenario, on: testbed)
         experiment.stopsTestbed = false
         experiment.heals = false
-        // A running cluster may demand authorisation above its floor limit, and would reject larger transfers.
-        if !needsBanks { experiment.configure = { $0.largestDebit = Population.smallAmount } }
         return experiment
     }
 
@@ -218,7 +211,8 @@ package final class PlanStage: TrialCluster {
     private func measureIndex() async throws {
         let pages = try await Nodes(of: workspace).metrics().values.map(\.metricSums)
         func sum(_ name: String) -> Double { pages.reduce(0) { $0 + $1["suanpan_\(name)", default: 0] } }
-        let indexed = sum("shard_horizon") / sum("applied_records_total") * payments * Double(ClusterShape().replicas)
+        let replicas: Double = Double(ClusterShape(testbed.topology).replicas)
+        let indexed = sum("shard_horizon") / sum("applied_records_total") * payments * replicas
         // Only in a cluster of the plan are all stored payments known.
         guard testbed.isDisposable, indexed > 0 else { return }
         index = .init(diskBytes: sum("shard_run_bytes") / indexed, memoryBytes: sum("shard_filter_bytes") / indexed)

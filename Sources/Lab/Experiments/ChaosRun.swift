@@ -18,7 +18,7 @@ import SuanpanWorkspace
 ///
 /// ```
 /// RUN/run.json         what was measured (RunFile)
-/// RUN/scenario.yaml    the scenario, with the nodes that were hit
+/// RUN/scenario.yaml    the scenario, with the nodes that were hit; beside it the files that it names
 /// RUN/report.html
 /// RUN/journal.jsonl    the journal of the load
 /// RUN/program.jsonl    the journal of the user's program
@@ -175,11 +175,10 @@ package struct ChaosRun: Sendable {
         record.unlimited = unlimited
         record.remark = remark
         let flag = scenario.cluster == nil ? existing.dirOption : ""
-        let file = "\(directory)/scenario.yaml"
+        let file: String = try record.scenario.write(in: directory)
         record.command = "suanpan chaos run \(file.shellWord)\(flag)\(record.commandSuffix)"
         let evaluation = Evaluation(record)
         try FileStore.replace("\(directory)/run.json", with: JSON.text(RunFile(runs: [record])))
-        try FileStore.replace(file, with: record.scenario.yaml)
         try FileStore.replace("\(directory)/report.html", with: ReportPage.html(record, evaluation))
         try judged(evaluation)
         return evaluation
@@ -195,5 +194,18 @@ extension RunRecord {
         interrupted = true
         unchecked = [.recovery, .books, .audit]
         faults = scenario.steps.map { Fault(missing: $0, "the run was over before it began", at: 0) }
+    }
+}
+
+extension Scenario {
+    /// Writes the scenario with the files that it needs, and returns its path.
+    package func write(in directory: String) throws -> String {
+        var copy: Scenario = self
+        copy.cluster?.topology?.name = "topology.yaml"
+        copy.bankTable?.name = "banks.csv"
+        try FileStore.makeDirectory(directory)
+        for (name, text) in copy.files { try FileStore.replace("\(directory)/\(name)", with: text) }
+        try FileStore.replace("\(directory)/scenario.yaml", with: copy.yaml)
+        return "\(directory)/scenario.yaml"
     }
 }

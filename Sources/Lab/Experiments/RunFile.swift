@@ -4,6 +4,7 @@ import SuanpanCommandSupport
 import SuanpanFiles
 import SuanpanText
 import SuanpanVerdicts
+import SuanpanWorkload
 
 /// The file in which runs are kept: `run.json` of a chaos run, the cases that `suanpan bench --json` prints, or a plan.
 package struct RunFile: Codable, Sendable {
@@ -48,6 +49,7 @@ package struct RunFile: Codable, Sendable {
             throw .configuration("\(file) has no runs, or is damaged: name \(makers)")
         }
         self.init(runs: read.runs, plan: read.plan)
+        for position in runs.indices { runs[position].load.includeWaits() }
         storage = read.storage
     }
 

@@ -128,6 +128,7 @@ final class Run {
             let bytes: UInt64 = status.nodes.compactMap { $0.pid.flatMap(ProcessUse.of)?.residentBytes }.reduce(0, +)
             context.record.memory.append(.init(accepted: load[\.accepted], residentBytes: bytes))
             if scenario.load.isIdle { continue }
+            for workload in context.workloads.all { workload.sample(status, at: clock.now) }
             // One interval covers a whole pause of this process, so after one, their number does not give the time.
             let number: Int = clock.resumed > 0 ? Int(tenths[9].end.rounded()) : reportedSeconds
             try await experiment.progress(.second(LoadInterval(joining: tenths, number: number), status))

@@ -22,6 +22,7 @@ final class RunContext {
         record = RunRecord(
             experiment.scenario, nodes: status.nodes.map { .init(id: $0.id, city: $0.city) },
             shards: experiment.testbed.topology.shardCount)
+        record.layout = ClusterLayout(experiment.testbed.topology)
         sampler = ClusterSampler(status)
         do { clock = try await load.warmUp() } catch {
             await load.cancel()

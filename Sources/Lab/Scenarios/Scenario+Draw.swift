@@ -73,6 +73,10 @@ private struct FaultDraw {
     /// How long faults last, in milliseconds. After an election timeout of 150 to 600 ms other nodes elect a leader. So
     /// some faults end before that, some meanwhile, and some later.
     private static let lengths = [100...149, 150...600, 601...1_500, 1_501...3_000]
+    /// One round in `longEvery` lasts longer, if the schedule has room: beyond the banks' timeout of 3 s and the longest
+    /// expected sync, beyond the probation and the payers' deadline of 10 s, or over half a minute.
+    private static let longLengths: [ClosedRange<Int>] = [4_100...7_000, 10_500...16_000, 31_000...40_000]
+    private static let longEvery: Int = 5
     /// A restart ends by itself. The plan expects this time.
     private static let restartLength = 1_000
     private static let longestRound = 6_000
@@ -91,12 +95,15 @@ private struct FaultDraw {
     private let layout: Scenario.Layout
     private let nodes: [NodeID]
     private var random: SeededRandom
+    /// The long lengths have numbers of their own, so that the kinds and victims of a seed do not depend on its duration.
+    private var lengthening: SeededRandom
 
     init(seed: UInt64, profile: Scenario.Profile, layout: Scenario.Layout) {
         self.profile = profile
         self.layout = layout
         nodes = layout.nodes.map(\.id)
         random = SeededRandom(seed: seed)
+        lengthening = SeededRandom(seed: ~seed)
         kinds =
             switch profile {
             case .minority, .all: Self.known
@@ -119,7 +126,7 @@ private struct FaultDraw {
         var awaited: (number: Int, end: Int)?
         repeat {
             var last = (number: 0, end: 0)
-            for hit in round() {
+            for hit in lengthened(round(), within: Int(end * 1_000) - 1_000 - begin) {
                 let start = begin + hit.delay
                 var step = Scenario.Step(
                     steps.count + 1, .at(Double(start) / 1_000), hit.fault, seconds: Double(hit.length) / 1_000)
@@ -172,6 +179,18 @@ extension FaultDraw {
             hits.append(Hit(fault: fault, delay: delay, length: length))
             if profile == .all { victim = self.victim(isAlone: false) }
         }
+        return hits
+    }
+
+    /// Sometimes lets the round's first fault last long, but no more than so many milliseconds.
+    private mutating func lengthened(_ round: [Hit], within room: Int) -> [Hit] {
+        let ranges: [ClosedRange<Int>] = Self.longLengths.filter { $0.lowerBound <= room }
+        guard lengthening.below(UInt64(Self.longEvery)) == 0, !ranges.isEmpty, round[0].fault.kind != .restart else {
+            return round
+        }
+        let range: ClosedRange<Int> = ranges[Int(lengthening.below(UInt64(ranges.count)))]
+        var hits: [Hit] = round
+        hits[0].length = min(range.lowerBound + Int(lengthening.below(UInt64(range.count))), room)
         return hits
     }
 

@@ -18,9 +18,11 @@ extension Scenario {
     private var node: Node {
         let shape = cluster.map {
             Node(line: [
-                .init("nodes", $0.nodes), .init("cities", $0.cities), .init("shards", $0.shards),
+                .init("topology", $0.topology?.name), .init("nodes", $0.topology == nil ? $0.nodes : nil),
+                .init("cities", $0.cities), .init("shards", $0.shards),
                 .init("replicas", $0.replicas), .init("latency", $0.latency.map { "\($0)ms" }),
                 .init("cpus", $0.cpus), .init("nodes-per-machine", $0.nodesPerMachine), .init("program", $0.program),
+                .init("leaders", $0.leaders),
             ])
         }
         let readers = subscribers.map { Node(line: [.init($0.areReading ? "bureaus" : "unread", $0.count)]) }
@@ -44,7 +46,7 @@ extension Scenario {
         let fields: [Node.Field] = [
             .init("version", 1), .init("name", name), .init("seed", seed), .init("cluster", shape),
             .init("load", load.node),
-            .init("banks", banks?.rawValue), .init("subscribers", readers ?? Node("none")),
+            .init("banks", bankTable?.name ?? banks?.rawValue), .init("subscribers", readers ?? Node("none")),
             .init("windows", windows.map { "\($0)s" } ?? "never"), .init("gateways", served),
             .init("traps", forProgram), .init("faults", Node(faults)),
             .init("expect", expected.allSatisfy { $0.value == nil } ? nil : Node(line: expected)),
@@ -68,7 +70,9 @@ extension Scenario.Load {
             .init("credits", changed(\.credits)?.rawValue),
             .init("authorise", changed(\.authorise)?.rawValue), .init("batch", changed(\.batch)),
             .init("connections", connections), .init("in-flight", inFlight), .init("per-connection", perConnection),
-            .init("per-shard", perShard), .init("seed", changed(\.seed)), .init("stored", stored),
+            .init("per-shard", perShard), .init("seed", changed(\.seed)), .init("stored", stored), .init("city", city),
+            .init("from", clock.map { Node($0.text(at: 0, withSeconds: true), .implicit, .doubleQuoted) }),
+            .init("faster", clock?.faster.exactText),
         ])
     }
 }

@@ -20,6 +20,10 @@ package struct Scenario: Codable, Hashable, Sendable {
         package var replicas = 3
         /// Simulated one-way latency between every two cities, in milliseconds.
         package var latency: UInt32?
+        /// With more `nodes` than it has, its places are used again.
+        package var topology: Topology?
+        /// The city of all leaders; `nil` = as the topology says, or everywhere.
+        package var leaders: String?
         /// The cores that each node may use; `nil` = as many as it needs.
         package var cpus: Double?
         /// The path of the build with which the nodes begin; `nil` = this one.
@@ -38,6 +42,10 @@ package struct Scenario: Codable, Hashable, Sendable {
         package var capacity: Int?
         /// The share of all payments that the largest bank pays, from 0 to 1. `nil` = as usual.
         package var largestDebtor: Double?
+        /// The times of day for which the rates stand; `nil` = they stand for none.
+        package var clock: DayClock?
+        /// The city of the payers, and of the banks that have none of their own. `nil` = they are beside every node.
+        package var city: String?
         package var mix = LoadMix.transfers
         package var credits = LoadCredits.mix
         package var authorise = LoadAuthorisations.mix
@@ -153,6 +161,8 @@ package struct Scenario: Codable, Hashable, Sendable {
     package var load = Load()
     /// `nil` = no payment needs authorisation.
     package var banks: Banks?
+    /// `nil` = the banks have the generated shares, and all respond alike.
+    package var bankTable: BankTable?
     package var subscribers: Subscribers?
     /// Every so many seconds, a settlement window is cut off and settled. `nil` = never.
     package var windows: Int?
@@ -246,7 +256,12 @@ extension Scenario.Cluster {
     var machineCount: Int { nodes / (nodesPerMachine ?? 1) }
 
     /// The machine that each node names, in the order of their numbers.
-    package var machines: [String?] { SiteGrid.machines(nodes: nodes, perMachine: nodesPerMachine ?? 1) }
+    package var machines: [String?] {
+        guard let all = topology?.places else {
+            return SiteGrid.machines(nodes: nodes, perMachine: nodesPerMachine ?? 1)
+        }
+        return (0..<nodes).map { $0 < all.count ? all[$0].machine : nil }
+    }
 
     /// The nodes of `machine:NAME`. Empty = there is no such machine.
     package func nodes(onMachine name: String) -> [NodeID] {
@@ -255,11 +270,12 @@ extension Scenario.Cluster {
 
     /// Where each node stands, in the order of their numbers.
     package var places: [(city: String, dataCentre: String)] {
-        grid.places(nodes: nodes, perMachine: nodesPerMachine ?? 1)
+        guard let all = topology?.places else { return grid.places(nodes: nodes, perMachine: nodesPerMachine ?? 1) }
+        return (0..<nodes).map { (all[$0 % all.count].city, all[$0 % all.count].dataCentre) }
     }
 
     /// The names of the data centres, in the order of their numbers.
-    var dataCentres: [String] { grid.places(nodes: grid.count).map(\.dataCentre) }
+    var dataCentres: [String] { places.map(\.dataCentre).reduce(into: []) { if !$0.contains($1) { $0.append($1) } } }
 
     /// The nodes of `city:NAME`. Empty = there is no such city.
     ///

@@ -13,11 +13,18 @@ package enum ScenarioFile {
           - {after: 1, partition: 3, for: 5s}
         """
 
+    private static let csvEndings: [String] = [".csv", ".tsv", ".txt"]
+
+    /// Reads a scenario's file, and those that it names.
+    package static func read(at path: String, defaults: Scenario = .mainPath) throws(ConfigurationError) -> Scenario {
+        try read(TopologyFile.readText(path), file: path, defaults: defaults, beside: ScenarioFolder(of: path))
+    }
+
     /// Reads a scenario from its text. Error messages use `file` as its name.
     ///
     /// - Parameter defaults: has the load, subscribers and windows for a file that does not name them.
     package static func read(
-        _ text: String, file: String, defaults: Scenario = .mainPath
+        _ text: String, file: String, defaults: Scenario = .mainPath, beside folder: ScenarioFolder = ScenarioFolder()
     ) throws(ConfigurationError) -> Scenario {
         let top = try YAMLValue.top(
             text, file: file, "the scenario", required: ["name"],
@@ -28,12 +35,16 @@ package enum ScenarioFile {
             ],
             example: example)
         var scenario = Scenario(name: try name(try top.required("name")), about: about(text))
-        if let value = top["cluster"] { scenario.cluster = try cluster(value) }
+        if let value = top["cluster"] { scenario.cluster = try cluster(value, folder) }
         scenario.load = defaults.load
-        if let value = top["load"] { scenario.load = try load(value, defaults.load) }
+        if let value = top["load"] { scenario.load = try load(value, defaults.load, folder) }
         let load = scenario.load
         if load.authorise == .always || load.authorise == .mix && load.mix == .clearing { scenario.banks = .usual }
-        if let value = top["banks"] { scenario.banks = try value.choice("banks") }
+        if let value = top["banks"], try value.text("banks").contains(".") {
+            scenario.bankTable = try folder.read(value, "banks", endings: csvEndings, BankTable.init)
+        } else if let value = top["banks"] {
+            scenario.banks = try value.choice("banks")
+        }
         if let value = top["load"], load.stored != nil, scenario.cluster == nil || scenario.banks != nil {
             throw value.error(
                 "'stored' needs a new cluster without banks", "add a 'cluster', and give the load 'mix: transfers'")
@@ -55,7 +66,6 @@ package enum ScenarioFile {
             scenario.traps = Scenario.Traps(
                 seconds: try block.required("for").seconds("for"), crashes: try block["crash"]?.flag("crash") ?? false)
         }
-        if let value = top["expect"] { try readExpectations(value, into: &scenario) }
         if let value = top["may-stop"] { scenario.mayStop = try value.flag("may-stop") }
         if let faults = top["faults"] {
             scenario.steps = try StepReader.read(faults, of: scenario)
@@ -64,6 +74,7 @@ package enum ScenarioFile {
                 "the scenario has no 'faults', and its load has no end",
                 "give the load 'for: 20s', or add faults, for example:\n\(example)")
         }
+        if let value = top["expect"] { try readExpectations(value, into: &scenario) }
         return scenario
     }
 
@@ -82,11 +93,24 @@ package enum ScenarioFile {
         return name
     }
 
-    private static func cluster(_ value: YAMLValue) throws(ConfigurationError) -> Scenario.Cluster {
+    private static func cluster(_ value: YAMLValue, _ folder: ScenarioFolder) throws(ConfigurationError)
+        -> Scenario.Cluster
+    {
         let block = try value.block(
             "'cluster'",
-            keys: ["nodes", "cities", "shards", "replicas", "latency", "cpus", "nodes-per-machine", "program"])
+            keys: [
+                "nodes", "cities", "shards", "replicas", "latency", "cpus", "nodes-per-machine", "program", "topology",
+                "leaders",
+            ])
         var cluster = Scenario.Cluster()
+        if let file = block["topology"] {
+            if let key = ["nodes", "cities", "nodes-per-machine"].first(where: { block[$0] != nil }) {
+                throw file.error("the topology file has the nodes", "leave out '\(key)'")
+            }
+            try folder.read(file, "topology", endings: [".yaml", ".yml"]) {
+                try cluster.read(topology: $0.text(), file: $0.path)
+            }
+        }
         cluster.program = try block["program"]?.code("program")
         cluster.nodesPerMachine = try block["nodes-per-machine"]?.number(
             "nodes-per-machine", in: 1...Limits.maximumNodes)
@@ -117,6 +141,12 @@ package enum ScenarioFile {
             }
             cluster.cpus = cores
         }
+        if let leaders = block["leaders"] {
+            let cities: [String] = Set(cluster.places.map(\.city)).sorted()
+            let name: String = try leaders.text("leaders")
+            cluster.leaders = cities.first { $0.spells(name) }
+            if cluster.leaders == nil { _ = try leaders.choice("leaders", of: cities) }
+        }
         guard cluster.nodes >= cluster.grid.count else {
             throw value.error(
                 "\(cluster.nodes) nodes cannot fill \(cluster.grid.count) data centres",
@@ -137,11 +167,13 @@ package enum ScenarioFile {
         return cluster
     }
 
-    private static func load(_ value: YAMLValue, _ defaults: Scenario.Load) throws(ConfigurationError) -> Scenario.Load
+    private static func load(_ value: YAMLValue, _ defaults: Scenario.Load, _ folder: ScenarioFolder)
+        throws(ConfigurationError) -> Scenario.Load
     {
         let keys = [
             "rate", "overload", "capacity", "largest-debtor", "mix", "credits", "authorise", "warm-up", "steady", "for",
-            "payments", "batch", "connections", "in-flight", "per-connection", "per-shard", "seed", "stored",
+            "payments", "batch", "connections", "in-flight", "per-connection", "per-shard", "seed", "stored", "city",
+            "day", "faster", "scale", "from",
         ]
         for key in value.keys ?? [] {
             let name = try key.text("a key")
@@ -164,6 +196,8 @@ package enum ScenarioFile {
                 throw rate.error("rate is '\(text.shortened(to: 40))': \(error.problem)", error.remedy)
             }
         }
+        try readDay(block, folder, into: &load)
+        load.city = try block["city"]?.text("city")
         if let share = block["largest-debtor"], case let text = try share.text("largest-debtor") {
             guard text.hasSuffix("%"), let percent = Double(text.dropLast()), (1...100).contains(percent) else {
                 throw share.error("largest-debtor is '\(text)'", "give its share of all payments, as in 60%")
@@ -189,6 +223,37 @@ package enum ScenarioFile {
         return load
     }
 
+    /// Reads a day's file, or the time of day with which a `rate` begins.
+    private static func readDay(
+        _ block: YAMLBlock, _ folder: ScenarioFolder, into load: inout Scenario.Load
+    ) throws(ConfigurationError) {
+        func factor(_ key: String, in range: ClosedRange<Double>, needs others: [String]) throws(ConfigurationError)
+            -> Double
+        {
+            guard let value = block[key] else { return 1 }
+            guard others.contains(where: { block[$0] != nil }) else {
+                throw value.error("'\(key)' has no day", "add 'day'")
+            }
+            if let number = Double(try value.text(key)), range.contains(number) { return number }
+            throw value.error("'\(key)' is no factor", "give \(range.lowerBound) to \(range.upperBound.exactText)")
+        }
+        let faster: Double = try factor("faster", in: DayCurve.speeds, needs: ["day", "from"])
+        let scale: Double = try factor("scale", in: DayCurve.scales, needs: ["day"])
+        if let day = block["day"] {
+            guard block["rate"] == nil, block["from"] == nil else {
+                throw day.error("the day has the rates and their times", "leave out 'rate' and 'from'")
+            }
+            try folder.read(day, "day", endings: csvEndings) {
+                try load.play(DayCurve($0), faster: faster, scale: scale)
+            }
+        } else if let from = block["from"] {
+            guard let time = DayClock.timeOfDay(try from.text("from")) else {
+                throw from.error("'from' is no time of day", "write it as in \"20:30\"")
+            }
+            load.clock = DayClock(from: time, faster: faster)
+        }
+    }
+
     private static func subscribers(_ value: YAMLValue) throws(ConfigurationError) -> Scenario.Subscribers? {
         if (try? value.text("subscribers")) == "none" { return nil }
         let block = try value.block("'subscribers'", keys: ["bureaus", "unread"])
@@ -207,9 +272,19 @@ package enum ScenarioFile {
         return gateways
     }
 
+    /// The keys of `expect` whose value is one figure.
+    package static let runLimits: [String] = ["availability", "p99", "credits", "outage", "recovery"]
+
+    /// Sets limits of `runLimits`, as `expect` would. They replace those that the scenario has for the same figures.
+    package static func expect(_ limits: [String: String], in scenario: inout Scenario) throws(ConfigurationError) {
+        // JSON is valid YAML, and keeps each value a text.
+        guard let value = try YAMLValue.parse(JSON.text(limits), file: "--expect") else { return }
+        try readExpectations(value, into: &scenario)
+    }
+
     private static func readExpectations(_ value: YAMLValue, into scenario: inout Scenario) throws(ConfigurationError) {
         let block = try value.block(
-            "'expect'", keys: ["availability", "p99", "credits", "collapse"] + Fault.Kind.allCases.map(\.name))
+            "'expect'", keys: runLimits + ["collapse"] + Fault.Kind.allCases.map(\.name))
         if let value = block["availability"] {
             let text = try value.text("availability")
             guard text.hasSuffix("%"), let percent = Double(text.dropLast()), (0...100).contains(percent) else {
@@ -217,14 +292,22 @@ package enum ScenarioFile {
             }
             scenario.leastAvailability = percent
         }
-        scenario.longestP99 = try block["p99"]?.seconds("p99")
-        scenario.longestCreditDelay = try block["credits"]?.seconds("credits")
-        scenario.forbidsCollapse = try block["collapse"]?.choice("collapse", of: ["never"]) != nil
+        scenario.longestP99 = try block["p99"]?.seconds("p99") ?? scenario.longestP99
+        scenario.longestCreditDelay = try block["credits"]?.seconds("credits") ?? scenario.longestCreditDelay
+        if try block["collapse"]?.choice("collapse", of: ["never"]) != nil { scenario.forbidsCollapse = true }
+        let figures: [String: WritableKeyPath<Scenario.Limit, Double?>] = ["outage": \.outage, "recovery": \.recovery]
+        for (key, figure) in figures {
+            guard let value = block[key], case let seconds = try value.seconds(key) else { continue }
+            guard !scenario.steps.isEmpty else { throw value.error("'\(key)' needs a fault", "add one to 'faults'") }
+            for step in scenario.steps { scenario.limits[step.fault.kind, default: .init()][keyPath: figure] = seconds }
+        }
         for kind in Fault.Kind.allCases {
             guard let value = block[kind.name] else { continue }
             let fields = try value.block("'\(kind.name)'", keys: ["outage", "recovery"])
+            let usual: Scenario.Limit? = scenario.limits[kind]
             scenario.limits[kind] = Scenario.Limit(
-                outage: try fields["outage"]?.seconds("outage"), recovery: try fields["recovery"]?.seconds("recovery"))
+                outage: try fields["outage"]?.seconds("outage") ?? usual?.outage,
+                recovery: try fields["recovery"]?.seconds("recovery") ?? usual?.recovery)
         }
     }
 }

@@ -118,7 +118,12 @@ struct StepReader {
         _ number: Int, _ kind: Fault.Kind, _ block: YAMLBlock
     ) throws(ConfigurationError) -> Scenario.Step.Beginning {
         if let at = block["at"], block["after"] == nil {
-            let seconds = ["0s", "0ms"].contains(try at.text("at")) ? 0 : try at.seconds("at")
+            let text: String = try at.text("at")
+            let ofDay: Double? = DayClock.timeOfDay(text).flatMap {
+                scenario.load.clock?.second(at: $0).rounded(places: 3)
+            }
+            let seconds: Double =
+                if let ofDay { ofDay } else { ["0s", "0ms"].contains(text) ? 0 : try at.seconds("at") }
             // The load does not pass a gateway, so such a fault leaves its baseline alone.
             guard seconds >= scenario.load.steady || kind.isInsideGateway || scenario.load.isIdle else {
                 throw at.error(

@@ -21,6 +21,8 @@ package struct BankBehaviour: Hashable, Sendable {
     package var tailMilliseconds = 0.0 { didSet { setSpread() } }
     /// The standard deviation of the delays' logarithms.
     private var spread = 0.0
+    /// The banks that have response times of their own.
+    package var table: ResponseTimes?
     /// All other responses are approvals.
     package var declines: [Decline] = []
     /// Whether `declines` spares the payments that no load has made.
@@ -56,7 +58,7 @@ package struct BankBehaviour: Hashable, Sendable {
 
     /// Whether all requests get an approval at once.
     private var isPlain: Bool {
-        medianMilliseconds == 0 && late == 0 && contradicting == 0 && repeated == 0 && declines.isEmpty
+        medianMilliseconds == 0 && late == 0 && contradicting == 0 && repeated == 0 && declines.isEmpty && table == nil
     }
 
     /// - Parameters:
@@ -79,6 +81,9 @@ package struct BankBehaviour: Hashable, Sendable {
         let drawn = reason(random.fraction()).flatMap { declinesOnlyLoad && !request.isOfLoad ? nil : $0 }
         var first = BankResponse(
             reason: drawn.flatMap { $0.canDecline(request) ? $0 : nil }, delayMilliseconds: delay(&random))
+        if let table, let bank = table.position(of: request.authoriser ?? .none) {
+            first.delayMilliseconds = UInt64(table.milliseconds(of: bank, for: id))
+        }
         if random.fraction() < late { first.delayMilliseconds = Self.tooLate(request) }
         let dice = random.fraction()
         guard dice < contradicting + repeated else { return BankResponses(first: first) }
@@ -98,9 +103,7 @@ package struct BankBehaviour: Hashable, Sendable {
     }
 
     private mutating func setSpread() {
-        let isSpread = medianMilliseconds > 0 && tailMilliseconds > medianMilliseconds
-        // 99% of a normal distribution are below 2.326.
-        spread = isSpread ? log(tailMilliseconds / medianMilliseconds) / 2.326 : 0
+        spread = ResponseTimes.spread(median: medianMilliseconds, p99: tailMilliseconds)
     }
 
     /// The delays have a log-normal distribution. No payment waits longer than ten minutes, so no response does either.

@@ -45,7 +45,7 @@ final class BankEngine: ClientDriverOwner {
         signings = try OpenSignings(in: agreements, of: configuration.identities)
         pending = Set(0..<configuration.identities.count * configuration.topology.shardCount)
         var client = ClientConfiguration()
-        client.name = "suanpan simulate bank"
+        (client.name, client.cities) = ("suanpan simulate bank", configuration.cities)
         driver = try ClientDriver(
             loop: loop, topology: configuration.topology, identities: configuration.identities, configuration: client,
             owner: self)

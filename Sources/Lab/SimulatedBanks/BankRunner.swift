@@ -10,6 +10,8 @@ package struct BankConfiguration: Sendable {
     package var topology: ClusterTopology
     /// The certificates of the banks. The banks are all participants that they name.
     package var identities: [ClientIdentity]
+    /// See `ClientConfiguration.cities`.
+    package var cities: [String?] = []
     /// Where the banks keep the agreements that payers sign.
     package var agreementFile: String
     package var behaviour = BankBehaviour()

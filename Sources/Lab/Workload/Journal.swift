@@ -78,6 +78,7 @@ final class KeptJournal {
     private struct End {
         var id: TransactionID
         var result: RecordResult
+        var times: PaymentTimes = PaymentTimes()
     }
 
     private static let chunkCount = 16_384
@@ -96,9 +97,9 @@ final class KeptJournal {
     }
 
     @inline(__always)
-    func append(_ id: TransactionID, _ result: RecordResult) {
+    func append(_ id: TransactionID, _ result: RecordResult, _ times: PaymentTimes) {
         if open.count == Self.chunkCount { next() }
-        open.append(End(id: id, result: result))
+        open.append(End(id: id, result: result, times: times))
     }
 
     private func next() {
@@ -116,7 +117,7 @@ final class KeptJournal {
         spare = []
         for index in full.indices {
             for end in full[index] {
-                format.append(end.id, end.result, shard: slots.route(end.id), to: &lines)
+                format.append(end.id, end.result, shard: slots.route(end.id), times: end.times, to: &lines)
                 if lines.count >= LineFile.chunkBytes { file.append(&lines) }
             }
             full[index] = []
@@ -131,10 +132,12 @@ final class KeptJournal {
 /// `outcome` is the name of the decision, `unknown`, `idConflict`, or the name of a refusal. A refusal means that
 /// nothing was decided. Without a decision, the fields after `shard` are 0. A duplicate has those of the original.
 ///
+/// A payment of a load also has its `PaymentTimes`, without the steps that did not happen.
+///
 /// A payment that a subscriber was notified of also has the field `roles`: what its participants are in the payment.
 /// All but the first subscriber add their number, as `subscriber`.
 struct JournalFormat {
-    /// The longest line has about 270 bytes. Pieces are copied with their unused rest.
+    /// The longest line has about 330 bytes. Pieces are copied with their unused rest.
     private static let lineRoom = 512
 
     /// A part of a line that many lines have in common.
@@ -179,7 +182,7 @@ struct JournalFormat {
 
     mutating func append(
         _ id: TransactionID, _ result: RecordResult, shard: ShardID, roles: FeedFilter? = nil, subscriber: Int = 0,
-        to writer: inout WireWriter
+        times: PaymentTimes? = nil, to writer: inout WireWriter
     ) {
         if id.day != day.value { day = (id.day, Piece("-\(id.day.compactText)-")) }
         let (name, decision): (Piece, Decision?) =
@@ -207,6 +210,12 @@ struct JournalFormat {
             line.add(",\"slot\":")
             line.add(UInt64(decision?.slot ?? 0))
             line.add(entry.after)
+            if let times {
+                line.add(",\"due\":", times.due.rawValue)
+                if times.reserved > 0 { line.add(",\"reserved\":", times.reserved) }
+                if times.answered > 0 { line.add(",\"answered\":", times.answered) }
+                line.add(",\"final\":", times.final)
+            }
             if let roles { line.add(",\"roles\":", roles.rawValue) }
             if subscriber > 0 { line.add(",\"subscriber\":", subscriber) }
             line.add("}\n")

@@ -9,6 +9,12 @@ package struct LoadConfiguration: Sendable {
     package var identities: [ClientIdentity]
     package var population: Population
     package var plan: LoadPlan
+    /// The times of day for which the plan stands.
+    package var clock: DayClock?
+    /// The table of the population's banks, with the timeouts that the cluster has. These hold instead of the load's.
+    package var banks: BankTable?
+    /// The city of the payers, as the topology spells it. `nil` = they are beside every node.
+    package var city: String?
     package var mix = LoadMix.transfers
     package var credits = LoadCredits.mix
     package var authorisations = LoadAuthorisations.mix
@@ -37,22 +43,22 @@ package struct LoadConfiguration: Sendable {
     package var window: Int?
     /// Length of the warm-up at the beginning of the plan. Payments of the warm-up do not count.
     package var warmUpSeconds = 0.0
-    /// The largest amount that an institution debits at a bank, in minor units.
+    /// The largest amount that an institution may debit at a bank without its authorisation, in minor units.
     package var largestDebit = UInt64.max
     /// The most payments without an outcome. Payments that wait for their bank count too. Further payments are not
     /// sent, and count as `notSent`.
     package var maximumPending = 1 << 20
     /// New ids have this business day or a later one, because today may have been closed early.
     package var firstDay = BusinessDay.none
-    /// The payments of this debtor have outcomes and latencies of their own, in `LoadResult.apart`. All other outcomes
-    /// and latencies, also those of the intervals, are then without them. Rates and CPU time still count every payment.
+    /// The payments of this debtor have outcomes and latencies of their own, in `LoadResult.apart`. The other outcomes,
+    /// and the latencies of the intervals, are then without them. All else counts every payment.
     package var apart: ParticipantID?
     /// The processes of the cluster, to measure the CPU time of a payment.
     package var processes: [Int32] = []
     package var journalPath: String?
     /// The file that gets a line of CSV at the end of every interval.
     package var seriesPath: String?
-    /// If set, the journal stays in memory during the load (56 bytes for each payment), and does not disturb the
+    /// If set, the journal stays in memory during the load (80 bytes for each payment), and does not disturb the
     /// measurement. Memory for this number of payments is reserved before the load begins.
     package var journalKept: Int?
     /// Called once a second with a line of progress, and when the load has to wait.
@@ -106,6 +112,7 @@ package struct LoadConfiguration: Sendable {
         if let requestsPerShard { client.maximumInflightOfShard = requestsPerShard }
         client.sheds = plan.steps.allSatisfy { $0.rate != nil }
         client.seed = seed
+        client.cities = identities.map { _ in city }
         return client
     }
 }

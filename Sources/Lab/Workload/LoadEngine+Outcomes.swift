@@ -70,6 +70,7 @@ extension LoadEngine {
             var payment = OpenPayment(intended: intended)
             if banksAuthorise {
                 // After `reserved` the payment stays open. If it is not open any more, a line has overtaken this reply.
+                if completion.result.isReserved { tally.openPayments.reserved(completion.id, at: elapsed) }
                 guard !completion.result.isReserved, let open = tally.openPayments.end(completion.id) else { continue }
                 payment.isBankTouched = open.isBankTouched
             }
@@ -101,11 +102,13 @@ extension LoadEngine {
             let id = part.lines[at].payment.id
             let act = part.lines[at].payment.act
             let decision = part.lines[at].decision
-            if act == .accept || act == .reject { responses += 1 }
+            let isAnswered: Bool = act == .accept || act == .reject
+            if isAnswered { responses += 1 }
             // The planter repeats its own payments.
             let isPlanted = configuration.plants && planter?.awaits(id) == true
             var isOwn = false
-            while let payment = tally.openPayments.end(id) {
+            while var payment = tally.openPayments.end(id) {
+                payment.isAnswered = isAnswered
                 tally.ended(id, .decided(decision), part.shard, payment, elapsed)
                 if configuration.plants { planter?.ended(id, decision.outcome) }
                 isOwn = true
@@ -117,12 +120,12 @@ extension LoadEngine {
         bankResponses += responses
     }
 
-    /// Ends the payments whose outcome has not come in time.
-    func endOverdue(_ now: MonotonicTime) {
+    /// Ends the payments whose outcome has not come in time, or all that are open.
+    func endOverdue(_ now: MonotonicTime, all: Bool = false) {
         let elapsed = (now - start).nanoseconds
         // The client ends requests without a reply by itself, up to some milliseconds after the timeout.
-        let maximumWait = (timeout + .milliseconds(100)).nanoseconds
-        while let (id, payment) = tally.openPayments.endOldest(sentBefore: elapsed - min(elapsed, maximumWait)) {
+        let limit: UInt64 = all ? .max : elapsed - min(elapsed, (timeout + .milliseconds(100)).nanoseconds)
+        while let (id, payment) = tally.openPayments.endOldest(sentBefore: limit) {
             ended(id, .unknown, configuration.topology.slots.route(id), payment, elapsed, &tally)
         }
     }

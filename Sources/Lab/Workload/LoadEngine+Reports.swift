@@ -2,6 +2,7 @@ import NIOCore
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanCommandSupport
+import SuanpanFaults
 
 /// What a running load reports, and its end.
 extension LoadEngine {
@@ -29,8 +30,11 @@ extension LoadEngine {
             reasons = [driver.refusal == nil ? "no bank responds" : "connections are refused"]
         }
         bankResponses = 0
+        interval.timeOfDay = isWarm ? configuration.clock?.text(at: interval.end - configuration.warmUpSeconds) : nil
         interval.reason = reasons.joined(separator: ", ")
         let outages = tally.statistics.service.takeOutages(at: (now - start).nanoseconds)
+        let longestWait: Double = outages.filter { !$0.isOver }.map(\.seconds).max() ?? 0
+        if longestWait >= LoadInterval.unusualWait { interval.waitingMs = longestWait * 1_000 }
         let gaps = tally.statistics.service.takeGaps()
         if isWarm { configuration.shardFigures(tally.statistics.acceptedByShard, outages, gaps) }
         configuration.interval(interval)
@@ -48,9 +52,18 @@ extension LoadEngine {
     }
 
     func finish(_ now: MonotonicTime) {
+        if tally.outstanding > 0 {
+            // Somebody has ended the wait. These payments count with what they have waited so far.
+            driver.expire(by: now + timeout + .seconds(1))
+            endOverdue(now, all: true)
+        }
         report(now)
-        var result = tally.statistics.result(open: tally.outstanding)
-        result.steps = tally.statistics.steps(warmUp: configuration.warmUpSeconds)
+        var result = tally.statistics.result()
+        result.steps = tally.statistics.steps(warmUp: configuration.warmUpSeconds)?.map { step in
+            var named: StepFigures = step
+            named.timeOfDay = configuration.clock?.text(at: step.begin, withSeconds: true)
+            return named
+        }
         let standstills = Standstills.seconds(after: measuredSince, warmUp: .seconds(configuration.warmUpSeconds))
         if !standstills.isEmpty { result.standstills = standstills }
         result.payers = payers?.figures

@@ -92,7 +92,9 @@ final class LoadEngine: ClientDriverOwner {
         self.configuration = configuration
         paymentsInFlight = configuration.paymentsInFlight
         self.generator = generator
-        self.generator.largestDebit = configuration.largestDebit
+        if !generator.authorisesOthers { self.generator.largestDebit = configuration.largestDebit }
+        // The ledger takes the longer of a payment's timeout and its bank's, so the shortest one leaves it to the bank.
+        if configuration.banks != nil { self.generator.bankTimeout = 1 }
         banksAuthorise = generator.banksAuthorise
         largestOutstanding = generator.banksAuthorise ? configuration.maximumPending : .max
         payers = generator.banksAuthorise ? configuration.payers.map { Payers($0, seed: configuration.seed) } : nil
@@ -112,6 +114,7 @@ final class LoadEngine: ClientDriverOwner {
             LoadStatistics(shards: shards, apart: configuration.apart),
             LoadLanes(identities: configuration.identities.count, shards: shards, size: configuration.batch),
             banksAuthorise: generator.banksAuthorise, journal: journal, kept: kept)
+        tally.statistics.banks = configuration.banks.map { BankMeter($0, in: configuration.topology) }
         timeout = .milliseconds(UInt64(configuration.timeoutSeconds * 1_000))
         intervalSpan = MonotonicTime.Span(nanoseconds: UInt64(configuration.intervalSeconds * 1e9))
         warmUp = UInt64(configuration.warmUpSeconds * 1e9)
@@ -202,6 +205,7 @@ final class LoadEngine: ClientDriverOwner {
     private func run(from now: MonotonicTime) {
         phase = .running
         start = now
+        tally.origin = Clocks.wall()
         produced = now
         nextReport = now + intervalSpan
         tally.statistics.begin(now: now, elapsed: 0, processes: configuration.processes)

@@ -26,16 +26,30 @@ package struct LoadInterval: Codable, Hashable, Sendable {
     package var slow: UInt64 = 0
     /// Payments in flight at the end of the interval.
     package var inFlight = 0
+    /// The longest time for which a shard has served none of them; `nil` = less than `unusualWait`.
+    package var waitingMs: Double?
+    /// The time for which its end stands, if the load plays a day.
+    package var timeOfDay: String?
     /// The share of the interval in which the generator's thread was busy.
     package var generatorBusy = 0.0
     /// Why shards decided nothing at the end of the interval; empty = no reason is known.
     package var reason = ""
+
+    /// In seconds. Banks, and even a failover, take less.
+    static let unusualWait: Double = 1
 
     package init() {}
 
     package var served: UInt64 { accepted + rejected - blamed }
     package var servedPerSecond: Double { Double(served) / max(seconds, 1e-3) }
     package var unserved: UInt64 { blamed + refused + unknown + notSent }
+    /// Of the payments that have ended in the interval.
+    package var availability: Availability {
+        let causes: [Availability.Cause: UInt64] = [
+            .bankTimeout: blamed, .refused: refused, .unknown: unknown, .notSent: notSent,
+        ]
+        return Availability(served: served, unserved: causes.filter { $0.value > 0 })
+    }
 
     /// Joins intervals that follow one another into one. Its p50 is the median of their p50 values, and its p99 is the
     /// highest of their p99 values.
@@ -73,10 +87,10 @@ package struct LoadInterval: Codable, Hashable, Sendable {
     /// The figures for people, below `heading`. What is unusual follows them in lines of its own.
     package var text: String {
         let rate = { (count: UInt64) in "\(UInt64(Double(count) / max(seconds, 1e-9)))" }
-        // Without a decision there is no latency.
+        // If no payment has ended, there is no latency.
         let latency = { (value: Double) in maxMs > 0 ? "\(Fixed(value, value < 100 ? 2 : 1))" : "-" }
         let cells = [
-            "\(number) s:", rate(offered), rate(accepted), latency(p50Ms), latency(p99Ms), "\(inFlight)",
+            timeOfDay ?? "\(number) s:", rate(offered), rate(accepted), latency(p50Ms), latency(p99Ms), "\(inFlight)",
             "\(Int(generatorBusy * 100))%",
         ]
         let figures = Table.row(Self.columns, cells)
@@ -87,6 +101,7 @@ package struct LoadInterval: Codable, Hashable, Sendable {
             (refused, "refused"), (unknown, "unknown"), (notSent, "not sent"),
         ]
         var parts = counts.filter { $0.0 > 0 }.map { "\($0.0) \($0.1)" }
+        if let waitingMs { parts.append("waiting for \(Fixed(waitingMs / 1_000, 1)) s so far") }
         if !reason.isEmpty { parts.append(reason) }
         if isWarmUp { parts.append("warming up") }
         guard !parts.isEmpty else { return figures }

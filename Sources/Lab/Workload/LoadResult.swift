@@ -19,12 +19,17 @@ package struct LoadResult: Codable, Hashable, Sendable {
     /// Payments that the cluster refused and did not decide, by reason.
     package var refused: [String: UInt64] = [:]
     package var unknown: UInt64 = 0
+    /// Of all payments that were sent. One that was refused, or has no outcome, counts with its wait.
     package var p50Ms = 0.0
     package var p90Ms = 0.0
     package var p99Ms = 0.0
     package var p999Ms = 0.0
     package var p9999Ms = 0.0
     package var maxMs = 0.0
+    /// `nil` in a result of release 0.1.0.
+    package var slowest: [SlowPayment]?
+    /// `nil` = the load had no table of banks.
+    package var banks: [BankFigures]?
     /// The p99 latency of each `LoadConfiguration.section`; `nil` = the load had no sections.
     package var sectionP99Ms: [String: Double]?
     /// `nil` = the load has only one rate.
@@ -33,8 +38,7 @@ package struct LoadResult: Codable, Hashable, Sendable {
     /// were not offered. `nil` = never.
     package var standstills: [ClosedRange<Double>]?
     package var availability = Availability()
-    /// The p99 that limits apply to. Unlike `p99Ms`, it covers the payments without an outcome, and neither those that
-    /// blame a bank nor those of a bank that a fault has touched.
+    /// The p99 without the payments of a bank that a fault has touched.
     package var p99WaitMs = 0.0
     /// The same two, of the payments whose shard had its quorum all the time, as far as `Excuses` has said, and that
     /// met no overload that the plan meant.
@@ -57,8 +61,7 @@ package struct LoadResult: Codable, Hashable, Sendable {
     package var interrupted = false
     /// How the payments of `LoadConfiguration.apart` ended, by the name of the outcome.
     package var apart: [String: OutcomeFigures] = [:]
-    /// The payments that make up `unknown`, without those that were open when somebody ended the wait for replies.
-    /// They may be millions, so the JSON does not have them.
+    /// The payments that make up `unknown`. They may be millions, so the JSON does not have them.
     package var unanswered: [TransactionID] = []
     /// `nil` = the load has planted nothing. The JSON does not have it.
     package var key: PlantedKey?
@@ -72,7 +75,7 @@ package struct LoadResult: Codable, Hashable, Sendable {
         case unknown, p50Ms, p90Ms, p99Ms, p999Ms, p9999Ms, maxMs, longestOutageMs, generatorLimited
         case cpuMicrosPerTransaction, payers, seconds, decidedInTime, acceptedInTime
         case generatorBusy, interrupted, apart, errors, refusal, sectionP99Ms, steps, standstills
-        case availability, p99WaitMs, availabilityWithQuorum, p99WithQuorumMs
+        case availability, p99WaitMs, availabilityWithQuorum, p99WithQuorumMs, slowest, banks
     }
 
     /// The payments with the same outcome.
@@ -86,6 +89,15 @@ package struct LoadResult: Codable, Hashable, Sendable {
     }
 
     package init() {}
+
+    /// Corrects a result of release 0.1.0, whose percentiles have only the decided payments. Only the p99 of the others
+    /// was kept, so it is the least that the higher percentiles can have been.
+    package mutating func includeWaits() {
+        guard slowest == nil else { return }
+        for latency in [\Self.p99Ms, \.p999Ms, \.p9999Ms, \.maxMs] {
+            self[keyPath: latency] = max(self[keyPath: latency], p99WaitMs)
+        }
+    }
 
     package var decidedPerSecond: Double { Double(decidedInTime) / max(seconds, 1e-3) }
     /// The same without the bank time-outs. They are quick, and would make an overloaded cluster look good.
@@ -119,7 +131,8 @@ package struct LoadResult: Codable, Hashable, Sendable {
         rows += milliseconds.map { ["\($0.0), ms", figure($0.1)] }
         rows.append(["CPU per payment, µs", figure(cpuMicrosPerTransaction)])
         rows.append(["generator busy at most", "\(Int(generatorBusy * 100))%"])
-        return Table(["load", ""], rows: rows).text + (steps.map { "\n\($0.text)" } ?? "")
+        return Table(["load", ""], rows: rows).text
+            + [steps?.text, banks?.text].compactMap { $0.map { "\n\($0)" } }.joined()
     }
 
     /// Says from when to when the load stood still. `nil` if it never did.

@@ -37,12 +37,17 @@ struct LoadStatistics {
     private var refusals = [UInt64](repeating: 0, count: 256)
     private var unanswered: [TransactionID] = []
     private var total = LoadStatistics.histogram()
+    /// The payments of this interval that were decided, and those that were refused or have no outcome.
     private var current = LoadStatistics.histogram()
+    private var failed = LoadStatistics.histogram()
+    private var slowest: SlowestPayments
     /// `Histogram.reset` is not specialised for its counts, and takes much longer than a copy of this one.
     private let empty = LoadStatistics.histogram()
     private var sections: [String: Histogram<UInt64>] = [:]
     private var apart: DebtorStatistics
     var service: ServiceMeter
+    /// `nil` = the load has no table of banks.
+    var banks: BankMeter?
     /// The payments that each shard has accepted since the warm-up, by its number.
     private(set) var acceptedByShard: [UInt64]
     private var intervalStart = MonotonicTime(0)
@@ -74,6 +79,7 @@ struct LoadStatistics {
     init(shards: Int, apart debtor: ParticipantID?) {
         apart = DebtorStatistics(of: debtor ?? ParticipantID.none)
         service = ServiceMeter(shards: shards)
+        slowest = SlowestPayments(shards: shards)
         acceptedByShard = Array(repeating: 0, count: shards)
     }
 
@@ -89,6 +95,8 @@ struct LoadStatistics {
         unanswered = []
         total.reset()
         current.reset()
+        failed.reset()
+        slowest = SlowestPayments(shards: acceptedByShard.count)
         sections = [:]
         apart = DebtorStatistics(of: apart.debtor)
         from = elapsed
@@ -120,12 +128,16 @@ struct LoadStatistics {
     /// Counts the end of a payment. `elapsed` is in nanoseconds from the start.
     @inline(__always)
     mutating func ended(
-        _ id: TransactionID, _ payment: OpenPayment, _ result: RecordResult, shard: Int, elapsed: UInt64
+        _ id: TransactionID, _ payment: OpenPayment, _ result: RecordResult, _ times: PaymentTimes, shard: Int,
+        elapsed: UInt64
     ) {
-        let cause = Availability.Cause(result, isBankTouched: payment.isBankTouched)
-        service.ended(payment, in: shard, cause, at: elapsed)
         // Payments of the warm-up do not count. Their results only show that the shard works.
         let isMeasured = measures(payment.intended)
+        let latency: UInt64 = UInt64(times.final)
+        let isBankLate: Bool = banks?.ended(id, result, latency: isMeasured ? latency : nil, at: elapsed) == true
+        let cause = Availability.Cause(result, isBankTouched: payment.isBankTouched || isBankLate)
+        service.ended(payment, in: shard, cause, isBankLate: isBankLate, at: elapsed)
+        if isMeasured { slowest.ended(id, result, times, shard: shard, due: payment.intended - from) }
         switch result {
         case .decided(let decision):
             counts.allDecided += 1
@@ -135,8 +147,8 @@ struct LoadStatistics {
                 acceptedByShard[shard] += 1
             }
             guard isMeasured else { return }
-            let latency = Self.microseconds(from: payment.intended, to: elapsed)
             if id.debtor == apart.debtor, let outcome = decision.outcome {
+                total.record(latency)
                 return apart.ended(outcome, microseconds: latency)
             }
             current.record(latency)
@@ -145,12 +157,15 @@ struct LoadStatistics {
             if cause != nil { counts.bankTimeouts += 1 }
         case .conflict:
             guard isMeasured else { return }
+            current.record(latency)
             counts.conflicts += 1
             counts.declined += 1
         case .refused(let code) where isMeasured:
+            failed.record(latency)
             refusals[Int(code.rawValue)] += 1
             counts.refused += 1
         case .unknown where isMeasured, .expired where isMeasured:
+            failed.record(latency)
             counts.unknown += 1
             unanswered.append(id)
         case .refused, .unknown, .expired: break
@@ -171,7 +186,8 @@ struct LoadStatistics {
         interval.isWarmUp = isWarmUp
         intervalStart = now
         let cpu = suanpan_thread_cpu_nanoseconds()
-        interval.generatorBusy = Double(cpu - busyBefore) / 1e9 / interval.seconds
+        // `now` was read earlier, which matters in a very short interval.
+        interval.generatorBusy = min(Double(cpu - busyBefore) / 1e9 / interval.seconds, 1)
         busyBefore = cpu
         // Do not measure shorter times, because a single busy moment would count too much.
         let busySpan = (now - busyStart).nanoseconds
@@ -191,6 +207,13 @@ struct LoadStatistics {
         interval.notSent = counts.notSent - before.notSent
         before = counts
         interval.setLatencies(current, slowMs: slowMs)
+        if failed.totalCount > 0 {
+            // These count for the percentiles too. They are not `slow`, because they have counts of their own.
+            current.add(failed)
+            interval.setLatencies(current, slowMs: .infinity)
+            failed = empty
+        }
+        slowest.endInterval()
         interval.inFlight = inFlight
         total.add(current)
         if let section { sections[section, default: Self.histogram()].add(current) }
@@ -203,9 +226,7 @@ struct LoadStatistics {
     }
 
     /// The result of the whole load. The current interval must have been ended before.
-    ///
-    /// - Parameter open: the number of payments without an outcome. There are some only if somebody has ended the wait.
-    func result(open: Int) -> LoadResult {
+    func result() -> LoadResult {
         guard let to else { preconditionFailure("a plan ends before its result") }
         var result = LoadResult()
         result.seconds = max(Double(to - min(from, to)) / 1e9, 1e-3)
@@ -215,7 +236,7 @@ struct LoadStatistics {
         result.notSent = counts.notSent
         result.late = counts.late
         result.accepted = counts.accepted
-        result.unknown = counts.unknown + UInt64(open)
+        result.unknown = counts.unknown
         result.decidedInTime = inTime.allDecided
         result.acceptedInTime = inTime.allAccepted
         result.acceptedPerSecond = Double(inTime.allAccepted) / result.seconds
@@ -230,7 +251,8 @@ struct LoadStatistics {
         result.p9999Ms = Self.milliseconds(total, 99.99)
         result.maxMs = total.totalCount == 0 ? 0 : Double(total.max) / 1_000
         if !sections.isEmpty { result.sectionP99Ms = sections.mapValues { Self.milliseconds($0, 99) } }
-        service.write(to: &result, open: open)
+        service.write(to: &result)
+        (result.slowest, result.banks) = (slowest.all, banks?.result)
         result.generatorBusy = mostBusy
         result.generatorLimited = mostBusy > LoadConfiguration.busyLimit
         let cpu = Double(processCPU.reduce(ownCPU, +))

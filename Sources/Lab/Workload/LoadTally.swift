@@ -13,6 +13,8 @@ struct LoadTally {
     var openPayments = OpenPayments()
     /// The number of payments that were sent and have no outcome yet.
     private(set) var outstanding = 0
+    /// The wall clock at the start.
+    var origin: WallTime = .zero
 
     private let banksAuthorise: Bool
     private let journal: LineFile?
@@ -72,11 +74,12 @@ struct LoadTally {
         _ id: TransactionID, _ result: RecordResult, _ shard: ShardID, _ payment: OpenPayment, _ elapsed: UInt64
     ) {
         outstanding -= 1
-        statistics.ended(id, payment, result, shard: Int(shard.rawValue), elapsed: elapsed)
+        let times: PaymentTimes = PaymentTimes(payment, result, origin: origin, ended: elapsed)
+        statistics.ended(id, payment, result, times, shard: Int(shard.rawValue), elapsed: elapsed)
         if let kept {
-            kept.append(id, result)
+            kept.append(id, result, times)
         } else if journal != nil {
-            journalFormat.append(id, result, shard: shard, to: &journalLines)
+            journalFormat.append(id, result, shard: shard, times: times, to: &journalLines)
             if journalLines.count >= LineFile.chunkBytes { flushJournal() }
         }
     }

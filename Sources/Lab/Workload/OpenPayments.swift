@@ -7,6 +7,10 @@ package struct OpenPayment: Hashable, Sendable {
     package var intended: UInt64
     /// Whether a fault has touched the bank that authorises it.
     package var isBankTouched = false
+    /// The microseconds from `intended` until the reply `reserved` came; 0 = none has.
+    package var reserved: UInt32 = 0
+    /// Whether its bank has approved or declined it.
+    package var isAnswered: Bool = false
 }
 
 /// The payments of a load that have no outcome yet. A load whose payments need authorisation needs this list.
@@ -22,11 +26,15 @@ package struct OpenPayments: Sendable {
     private struct Slot: Sendable {
         var id = TransactionID.none
         var intended: UInt64 = 0
-        var sent: UInt64 = 0
+        /// In microseconds from `intended`.
+        var delay: UInt32 = 0
+        var reserved: UInt32 = 0
         /// How many times the payment was sent and has not ended; 0 = the slot is free.
         var count: UInt16 = 0
         var isBankTouched = false
         var authoriser = ParticipantID.none
+
+        var sent: UInt64 { intended + UInt64(delay) * 1_000 }
     }
 
     /// The number of slots is a power of two.
@@ -59,10 +67,19 @@ package struct OpenPayments: Sendable {
         let slot = index(of: sequence)
         if ring[slot].count == 0 {
             ring[slot] = Slot(
-                id: id, intended: intended, sent: sent, isBankTouched: isBankTouched, authoriser: authoriser ?? .none)
+                id: id, intended: intended, delay: UInt32(LoadStatistics.microseconds(from: intended, to: sent)),
+                isBankTouched: isBankTouched, authoriser: authoriser ?? .none)
         }
         ring[slot].count += 1
         return ring[slot].isBankTouched
+    }
+
+    /// Notes the reply `reserved` to an open payment.
+    @inline(__always)
+    mutating func reserved(_ id: TransactionID, at now: UInt64) {
+        let slot: Int = index(of: id.sequence)
+        guard ring[slot].id == id, ring[slot].reserved == 0 else { return }
+        ring[slot].reserved = UInt32(LoadStatistics.microseconds(from: ring[slot].intended, to: now))
     }
 
     /// Marks the open payments whose banks a fault has touched now, and returns them.
@@ -103,7 +120,8 @@ package struct OpenPayments: Sendable {
         while !sequences.isEmpty, ring[index(of: sequences.lowerBound)].count == 0 {
             sequences = sequences.lowerBound + 1..<sequences.upperBound
         }
-        return OpenPayment(intended: ring[slot].intended, isBankTouched: ring[slot].isBankTouched)
+        return OpenPayment(
+            intended: ring[slot].intended, isBankTouched: ring[slot].isBankTouched, reserved: ring[slot].reserved)
     }
 
     /// When the oldest open payment was sent; `nil` = none is open.

@@ -25,7 +25,7 @@ package struct PaymentGenerator {
     private let isClearingMix: Bool
     /// Whether institutions authorise their own payouts and refunds.
     private let authorisesPayouts: Bool
-    private let authorisesOthers: Bool
+    let authorisesOthers: Bool
     private var random: SeededRandom
     private var normal = NormalSource()
     private var sequence: UInt64
@@ -58,6 +58,8 @@ package struct PaymentGenerator {
 
     /// See `LoadConfiguration.largestDebit`.
     var largestDebit = UInt64.max
+    /// The time that a payment gives its bank, in units of 100 ms. The bank's own timeout holds if that is longer.
+    var bankTimeout: UInt16 = LoadAuthorisations.usualTimeout
     /// `nil` for `LoadCredits.mix`.
     private let choice: CreditorChoice?
 
@@ -161,7 +163,8 @@ package struct PaymentGenerator {
         instruction.agreement =
             kind == .agreementDebit ? EarlierAgreement.number(account: instruction.debtorAccount) : 0
         instruction.complete(
-            authorised: kind == .payout ? authorisesPayouts : authorisesOthers, reference: sequence, bits: bits)
+            authorised: kind == .payout ? authorisesPayouts : authorisesOthers,
+            timeout: kind == .payout ? LoadAuthorisations.usualTimeout : bankTimeout, reference: sequence, bits: bits)
         return identities[position]
     }
 
@@ -186,7 +189,8 @@ package struct PaymentGenerator {
         payment.creditorAccount = payee.token
         if payee.isMerchant { payment.setMerchant(account: payee.token) }
         payment.complete(
-            authorised: own == nil ? authorisesOthers : authorisesPayouts, reference: sequence, bits: random.next())
+            authorised: own == nil ? authorisesOthers : authorisesPayouts, timeout: LoadAuthorisations.usualTimeout,
+            reference: sequence, bits: random.next())
         return (payment, identities[position])
     }
 
@@ -217,7 +221,7 @@ package struct PaymentGenerator {
         if payment.kind == .agreementDebit, payment.agreement == 0 {
             payment.agreement = EarlierAgreement.number(account: payment.debtorAccount)
         }
-        if payment.needsAuthorisation { payment.timeoutOrReason = LoadAuthorisations.usualTimeout }
+        if payment.needsAuthorisation { payment.timeoutOrReason = bankTimeout }
         return payment
     }
 
@@ -293,9 +297,9 @@ package struct PaymentGenerator {
 extension Instruction {
     /// - Parameter bits: a random number, from which the digest is invented.
     @inline(__always)
-    fileprivate mutating func complete(authorised: Bool, reference: UInt64, bits: UInt64) {
+    fileprivate mutating func complete(authorised: Bool, timeout: UInt16, reference: UInt64, bits: UInt64) {
         authorisedBy = authorised ? .debtor : .nobody
-        timeoutOrReason = authorised ? LoadAuthorisations.usualTimeout : 0
+        timeoutOrReason = authorised ? timeout : 0
         self.reference = reference
         digest = (bits, bits &* 0xBF58_476D_1CE4_E5B9, ~bits, bits &* 0x94D0_49BB_1331_11EB)
     }

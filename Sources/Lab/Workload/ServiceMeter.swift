@@ -39,19 +39,22 @@ struct ServiceMeter {
         for shard in excuses.shardsWithoutQuorum { excusedAt[Int(shard.rawValue)] = now }
     }
 
-    /// - Parameter cause: `nil` = the payment was served.
+    /// - Parameters:
+    ///   - cause: `nil` = the payment was served.
+    ///   - isBankLate: whether its bank's own response time has caused a time-out.
     @inline(__always)
-    mutating func ended(_ payment: OpenPayment, in shard: Int, _ cause: Availability.Cause?, at now: UInt64) {
+    mutating func ended(
+        _ payment: OpenPayment, in shard: Int, _ cause: Availability.Cause?, isBankLate: Bool = false, at now: UInt64
+    ) {
         if !payment.isBankTouched { outages.ended(in: shard, isServed: cause == nil, at: now) }
         guard payment.intended >= outages.measured.lowerBound else { return }
         availability.add(cause)
         steps?.ended(cause, intended: payment.intended, at: now)
         let isUnexcused = payment.intended >= excusedAt[shard]
         if isUnexcused { withQuorum.add(cause) }
-        // A payer without an outcome has waited longest of all.
-        guard cause == nil || cause == .unknown, !payment.isBankTouched else { return }
+        guard cause != .notSent, !payment.isBankTouched else { return }
         let wait = LoadStatistics.microseconds(from: payment.intended, to: now)
-        if isUnexcused { waitsWithQuorum.record(wait) } else { otherWaits.record(wait) }
+        if isUnexcused, !isBankLate { waitsWithQuorum.record(wait) } else { otherWaits.record(wait) }
     }
 
     mutating func notSent(to shard: Int, intended: UInt64, at now: UInt64) {
@@ -69,11 +72,9 @@ struct ServiceMeter {
     /// See `DecisionMeter.take`.
     mutating func takeGaps() -> [DecisionGap] { decisions.take(origin: outages.measured.lowerBound) }
 
-    /// - Parameter open: the payments that had no outcome when somebody ended the wait for them.
-    func write(to result: inout LoadResult, open: Int) {
+    func write(to result: inout LoadResult) {
         result.availability = availability
         result.availabilityWithQuorum = withQuorum
-        if open > 0 { result.availability.unserved[.unknown, default: 0] += UInt64(open) }
         result.p99WithQuorumMs = LoadStatistics.milliseconds(waitsWithQuorum, 99)
         var waits = otherWaits
         waits.add(waitsWithQuorum)

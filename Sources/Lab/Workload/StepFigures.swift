@@ -9,10 +9,12 @@ package struct StepFigures: Codable, Hashable, Sendable {
     /// In seconds from the end of the warm-up. The end of the load may have cut the step short.
     package var begin: Double
     package var seconds: Double
+    /// The time for which its beginning stands, if the load plays a day.
+    package var timeOfDay: String?
     /// The planned payments per second.
     package var rate: Double
     package var availability = Availability()
-    /// Of the payments that were served, and of those without an outcome, within 1%. 0 = there were none.
+    /// Of the payments that were sent, within 1%. 0 = there were none.
     package var p50Ms = 0.0
     package var p99Ms = 0.0
 
@@ -41,7 +43,7 @@ extension [StepFigures] {
         let shown = count <= Self.mostRows ? self : Array(sorted { badness($0) > badness($1) }.prefix(Self.worstRows))
         return shown.sorted { $0.number < $1.number }.map {
             [
-                "\($0.number)", time($0.begin), time($0.seconds),
+                "\($0.number)", $0.timeOfDay ?? time($0.begin), time($0.seconds),
                 $0.rate == 0 ? "pause" : Int($0.rate.rounded()).grouped,
                 $0.availability.percent, latency($0.p50Ms), latency($0.p99Ms),
             ]
@@ -85,7 +87,7 @@ struct StepMeter {
     mutating func ended(_ cause: Availability.Cause?, intended: UInt64, at now: UInt64) {
         let step: Int = ends.partitionPoint { $0 <= intended }
         availabilities[step].add(cause)
-        guard cause == nil || cause == .unknown else { return }
+        guard cause != .notSent else { return }
         waits[step].record(LoadStatistics.microseconds(from: intended, to: now))
     }
 

@@ -18,6 +18,8 @@ package struct PaymentReport: Sendable {
     package var name: String
     /// A line after the advice: what the caller knows about the cause of the outcome.
     package var remark: String?
+    /// The act of the record that has ended the payment; `nil` = not known.
+    package var response: Act?
     private var repairURL: String?
 
     /// - Parameters:
@@ -113,7 +115,7 @@ package struct PaymentReport: Sendable {
         // A new agreement has a number of its own.
         let agreement = outcome.row.guidance == .sign ? " --agreement NUMBER" : ""
         let advice = outcome.advice(
-            on: id, to: creditor, resuming: "suanpan payment resume \(name.shellWord)\(agreement)",
+            on: id, to: creditor, response: response, resuming: "suanpan payment resume \(name.shellWord)\(agreement)",
             until: resumable(outcome))
         guard let advice, let repairURL else { return advice }
         return "\(advice)\nthe payer's bank helps at \(repairURL)"

@@ -30,6 +30,8 @@ package struct DirectoryFile: Sendable {
     static let profileColumns = ["name", "bic", "clearingSystem", "memberId", "codePrefix", "repairUrl"]
     static let participantColumns =
         ["id", "kind", "status", "currency", "netDebitCap", "responseTimeoutMs"] + profileColumns
+    /// A table of banks for a load may be their import file too. The directory has no use for these columns of it.
+    private static let loadColumns: [String] = ["share", "p50Ms", "p99Ms", "city"]
     static let permissionColumns = [
         "instructing", "debtors", "kinds", "maximumAmount", "floorLimit", "dailyCap", "reservedCap", "status",
     ]
@@ -112,7 +114,7 @@ package struct DirectoryFile: Sendable {
     }
 
     private static func table(_ bytes: [UInt8], _ errors: inout [FileError]) -> CSVTable {
-        let all = participantColumns + permissionColumns + merchantColumns + ["account"]
+        let all = participantColumns + loadColumns + permissionColumns + merchantColumns + ["account"]
         let known = all.flatMap { [$0, columns(ofAmount: $0).minorUnits, columns(ofAmount: $0).decimal] }
         return CSVTable(utf8: bytes, known: known, comments: .unlessRow, errors: &errors)
     }
@@ -172,7 +174,7 @@ package struct DirectoryFile: Sendable {
         let names = header.map { withoutUnit($0.text) }
         var hasUnits = true
         for (index, (field, name)) in zip(header, names).enumerated() {
-            if !known.contains(name) {
+            if !known.contains(name), content != .participants || !loadColumns.contains(name) {
                 let columns = known.map(choices).joined(separator: ", ")
                 errors.append(field.error("unknown column '\(field.text.excerpt)': the columns are \(columns)"))
             } else if amounts.contains(field.text) {

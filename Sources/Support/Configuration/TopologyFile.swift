@@ -51,7 +51,7 @@ package enum TopologyFile {
     package static func plan(text: String, file: String) throws(ConfigurationError) -> TopologyPlan {
         let top = try YAMLValue.top(
             text, file: file, "the topology", required: ["shards", "replicas", "nodes"],
-            optional: ["cluster", "calendar", "retainedDays", "latency", "placements", "pins", "slots"],
+            optional: ["cluster", "calendar", "retainedDays", "latency", "leaders", "placements", "pins", "slots"],
             example: example)
         let shards = try top.required("shards")
         let shardCount = try shards.number("shards", in: 1...Limits.maximumShards)
@@ -83,6 +83,14 @@ package enum TopologyFile {
             plan.retainedDays = try value.number("retainedDays", in: Limits.retainedDays)
         }
         if let value = top["latency"] { plan.distances = try distances(value, nodes: nodes) }
+        if let value = top["leaders"] {
+            guard top["placements"] == nil else {
+                throw value.error("'placements' names the leaders too", "keep one of the two keys")
+            }
+            if let (problem, remedy) = plan.setLeaders(in: try value.text("leaders")) {
+                throw value.error(problem, remedy)
+            }
+        }
         if let value = top["placements"] { plan.placements = try placements(value, plan: plan) }
         if let value = top["pins"] { plan.pins = try pins(value, shards: shardCount) }
         if let value = top["slots"] { plan.slots = try slots(value, shards: shardCount) }
@@ -154,9 +162,6 @@ package enum TopologyFile {
             for (end, city) in [(ends[0], from), (ends[1], to)] where !cities.contains(city) {
                 throw end.error(
                     "no node is in '\(city)'", "the nodes are in \(cities.joined(separator: ", "))")
-            }
-            guard from != to else {
-                throw ends[1].error("'\(to)' appears twice", "name two cities; within a city nothing is delayed")
             }
             guard !distances.contains(where: { $0.isBetween(from, to) }) else {
                 throw between.error("\(from) and \(to) are paired twice", "keep one of the two lines")

@@ -14,6 +14,8 @@ package struct TopologyPlan: Hashable, Sendable {
     package var nodes: [PlannedNode]
     /// First the directory, then the shards in order. With `nil`, the replicas are spread over the sites.
     package var placements: [ShardPlacement]?
+    /// The city of all preferred leaders. With `nil`, they are spread over the nodes.
+    package private(set) var leaders: String?
     /// The shard of each slot. With `nil`, the slots are spread evenly.
     package var slots: [ShardID]?
     /// Participants that belong to a chosen shard.
@@ -23,6 +25,24 @@ package struct TopologyPlan: Hashable, Sendable {
         self.shards = shards
         self.replicas = replicas
         self.nodes = nodes
+    }
+
+    /// Puts the leaders into a city. Returns why that is not possible; `nil` = it is done.
+    package mutating func setLeaders(in city: String) -> (problem: String, remedy: String)? {
+        leaders = nodes.map(\.city).first { $0.lowercased() == city.lowercased() }
+        let cities: String = Set(nodes.map(\.city)).sorted().joined(separator: ", ")
+        return leaders == nil ? ("no node is in '\(city)'", "the nodes are in \(cities)") : nil
+    }
+
+    /// Gives every two cities this one-way latency. Those within cities stay.
+    package mutating func setLatency(milliseconds: UInt32) {
+        let cities: [String] = Set(nodes.map(\.city)).sorted()
+        distances.removeAll { $0.from != $0.to }
+        for from in cities {
+            distances += cities.filter { $0 > from }.map {
+                CityDistance(from: from, to: $0, milliseconds: milliseconds)
+            }
+        }
     }
 
     /// Makes the complete topology, which nodes and clients read.
@@ -51,6 +71,7 @@ package struct TopologyPlan: Hashable, Sendable {
         if placements.isEmpty {
             placements = try ShardPlacement.spread(shardCount: shards, replicas: replicas, nodes: complete)
         }
+        if let leaders { placements = Self.led(placements, by: nodes.filter { $0.city == leaders }.map(\.id)) }
         var map = SlotMap(shardCount: shards, largest: pins == nil ? largest : [])
         if slots != nil || pins != nil {
             guard let own = SlotMap(shards: slots ?? map.shards, pins: pins ?? map.pins, shardCount: shards) else {
@@ -61,6 +82,19 @@ package struct TopologyPlan: Hashable, Sendable {
         return ClusterTopology(
             cluster: cluster ?? fallback, nodes: complete, placements: placements, slots: map, calendar: calendar,
             retainedDays: retainedDays, distances: distances)
+    }
+
+    /// Makes one of these nodes the preferred leader of each group: the one that leads fewest. A group that has none of
+    /// them gives up its last replica for one.
+    private static func led(_ placements: [ShardPlacement], by city: [NodeID]) -> [ShardPlacement] {
+        var counts: [NodeID: Int] = [:]
+        return placements.map { placement in
+            let own: [NodeID] = placement.nodes.filter(city.contains)
+            let leader: NodeID = (own.isEmpty ? city : own).min { counts[$0] ?? 0 < counts[$1] ?? 0 }!
+            if !placement.shard.isDirectory { counts[leader, default: 0] += 1 }
+            let followers = placement.nodes.filter { $0 != leader }.prefix(placement.nodes.count - 1)
+            return ShardPlacement(shard: placement.shard, nodes: [leader] + followers)
+        }
     }
 
     /// The data centres in the order of their first nodes. The nodes of the n-th data centre listen on 127.77.n.x.

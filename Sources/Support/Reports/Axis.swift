@@ -33,10 +33,13 @@ package struct Axis {
     }
 
     /// An axis of times, in seconds. One that ends at 0 shows the time until now: its times are negative.
-    package init(from begin: Double = 0, to end: Double, bands: [Band] = []) {
+    ///
+    /// - Parameter text: writes a time for people; `nil` = as seconds.
+    package init(from begin: Double = 0, to end: Double, bands: [Band] = [], text: ((Double) -> String)? = nil) {
         let endsNow = end == 0 && begin < 0
         let unit = endsNow && begin < -120 ? 60.0 : 1
         self.init(.linear(from: begin / unit, to: end / unit, parts: 10)) { tick in
+            if let text { return text(tick) }
             if endsNow, tick == 0 { return "now" }
             return unit == 1 ? Readable.seconds(tick) : "\(tick.rounded(places: 1).plain) min"
         }

@@ -20,18 +20,21 @@ package struct Change: Sendable {
     private let first: Double
     private let second: Double
     private let aim: Aim
+    private let isNoise: Bool
 
     /// Neither value is negative.
-    package init(from first: Double, to second: Double, aim: Aim) {
+    ///
+    /// - Parameter isNoise: whether runs of one program differ so much; `nil` = nobody has measured that.
+    package init(from first: Double, to second: Double, aim: Aim, isNoise: Bool? = nil) {
+        let larger: Double = max(first, second)
+        // Results of the same program differ by up to a third (docs/concepts/performance.md).
+        self.isNoise = aim != .zero && isNoise ?? (larger.isFinite && abs(second - first) <= larger / 3)
         self.first = first
         self.second = second
         self.aim = aim
     }
 
     package var effect: Effect {
-        let larger = max(first, second)
-        // Results of the same program differ by up to a third (docs/concepts/performance.md).
-        let isNoise = aim != .zero && larger.isFinite && abs(second - first) <= larger / 3
         if first == second || isNoise { return .same }
         return (second < first) == (aim != .high) ? .better : .worse
     }

@@ -44,6 +44,16 @@ package struct CSVHeader: Sendable {
         return try Money.minorUnits(text, in: currency, range: range)
     }
 
+    /// Reads a number of this file that is not negative. `nil` = it is none, or could have a separator of thousands.
+    package func number(_ text: String) -> Double? {
+        let parts: [Substring] = text.split { $0 == "." || $0 == "," }
+        let mayBeThousands: Bool = parts.count == 2 && parts[0].count <= 3 && parts[0] != "0" && parts[1].count == 3
+        guard !(mayBeThousands && mayHaveDecimalCommas), !text.lowercased().contains("x"),
+            let value = Double(mayHaveDecimalCommas ? String(text.map { $0 == "," ? "." : $0 }) : text)
+        else { return nil }
+        return value.isFinite && value >= 0 ? value : nil
+    }
+
     /// Whether people, pandas or R give this name to the column that numbers the rows.
     static func isIndex(_ name: String) -> Bool { ["", "#", "...1"].contains(name) || name.hasPrefix("Unnamed: 0") }
 

@@ -48,6 +48,26 @@ package struct CSVTable: Sendable {
         }
     }
 
+    /// Reads a file in which one error is enough to refuse it. `read` takes its rows, of which there is at least one.
+    package static func read<Value>(
+        _ file: InputFile, known: [String], _ read: (CSVTable) throws(FileError) -> Value
+    ) throws(InputFile.Unreadable) -> Value {
+        var errors: [FileError] = []
+        let table: CSVTable = CSVTable(utf8: try file.utf8(), known: known, comments: .unlessRow, errors: &errors)
+        do throws(FileError) {
+            if let error = errors.first { throw error }
+            if let name = table.columns.repeated.first {
+                throw FileError(line: 1, reason: "column '\(name.excerpt)' appears twice")
+            }
+            guard !table.rows.isEmpty else {
+                throw FileError(line: 1, reason: "no line follows the names of the columns")
+            }
+            return try read(table)
+        } catch {
+            throw InputFile.Unreadable(path: file.path, reason: "\(error)")
+        }
+    }
+
     /// Reads what `CSVWriter` has written.
     package init(_ text: String, errors: inout [FileError]) { self.init(utf8: Array(text.utf8), errors: &errors) }
 }

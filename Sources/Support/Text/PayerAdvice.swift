@@ -11,18 +11,29 @@ extension Outcome {
     /// - Parameters:
     ///   - id: the rejected payment.
     ///   - creditor: `nil` = the caller knows only the id.
+    ///   - response: what the record that has ended the payment says; `nil` = not known.
     ///   - command: resumes the purchase.
     ///   - end: until when the purchase can be resumed. `nil` = its business day is over.
     package func advice(
-        on id: TransactionID, to creditor: ParticipantID? = nil, resuming command: String, until end: WallTime?
+        on id: TransactionID, to creditor: ParticipantID? = nil, response: Act? = nil,
+        resuming command: String, until end: WallTime?
     ) -> String? {
         let name = creditor.map { "creditor \($0)" } ?? "creditor"
         guard let (cause, remedy) = explanation(id, creditor: name) else { return nil }
-        let text = "\(cause)\(isoReason.map { " (\($0))" } ?? ""): \(remedy)"
+        let text = "\(lateness(of: response) ?? cause)\(isoReason.map { " (\($0))" } ?? ""): \(remedy)"
         if self == .blockedByAuthority { return text }
         if canBeResumed, let end { return "\(text), then run '\(command)' before \(end.minute)" }
         // An outcome that is kept for the id is the only one that this id ever gets.
         return isKept ? "\(text), and use a new id" : text
+    }
+
+    /// What has become of a response that the ledger has, although the payment has timed out. The response may have
+    /// waited for a quorum, so nobody is blamed. `nil` = that is not the case.
+    package func lateness(of response: Act?) -> String? {
+        guard self == .debtorTimeout || self == .creditorTimeout, response == .accept || response == .reject else {
+            return nil
+        }
+        return "\(response == .accept ? "approved" : "declined"), but recorded after the deadline"
     }
 
     private func explanation(_ id: TransactionID, creditor: String) -> (cause: String, remedy: String)? {
@@ -55,8 +66,8 @@ extension Outcome {
         case .acceptByPassed: ("the payment's deadline has passed", "let the payer try again")
         case .unsupported: ("unsupported instruction", "correct the program of \(sender)")
         case .authorisationRequired: ("the amount needs authorisation by \(bank)", "let the payer confirm it there")
-        case .debtorTimeout: ("no authorisation response from \(bank) in time", "wait a moment")
-        case .creditorTimeout: ("no authorisation response from \(creditor) in time", "wait a moment")
+        case .debtorTimeout: ("no response from \(bank) was recorded in time", "wait a moment")
+        case .creditorTimeout: ("no response from \(creditor) was recorded in time", "wait a moment")
         case .debtorOffline: ("\(bank) is offline", "wait a moment, because \(offline)")
         case .creditorOffline: ("\(creditor) is offline", "wait a moment, because \(offline)")
         case .refundExceeded: ("the refunds would exceed the original payment", "refund less")

@@ -4,7 +4,7 @@ import SuanpanWire
 
 /// A connection with a subscription, and everything that it has heard.
 final class Listener {
-    private static let request: UInt64 = 5
+    static let request: UInt64 = 5
 
     let scenario: Scenario
     let client: TestClient
@@ -34,6 +34,13 @@ final class Listener {
             shard: shard, filter: filter, participant: participant,
             cluster: cluster ?? scenario.cluster.topology.cluster, next: next, epoch: epoch
         ).encode(request: request, into: &writer)
+        scenario.cluster.send(writer.bytes, from: client)
+        scenario.cluster.settle()
+    }
+
+    func unsubscribe(request: UInt64 = request) {
+        var writer = WireWriter()
+        writer.frame(.unsubscribe, request: request) { _ in }
         scenario.cluster.send(writer.bytes, from: client)
         scenario.cluster.settle()
     }

@@ -62,6 +62,18 @@ struct SubscriptionTests {
         }
     }
 
+    @Test("hears no more after it has ended its subscription, and cannot end another one")
+    func unsubscribe() throws {
+        let scenario = try Scenario(shards: 1)
+        let listeners = (0..<2).map { _ in Listener(scenario, [.regulator("r")], from: Subscribe.now) }
+        listeners[0].unsubscribe()
+        listeners[0].unsubscribe()
+        listeners[1].unsubscribe(request: Listener.request + 1)
+        _ = try #require(scenario.decide(scenario.payment(1, from: 0, to: 1)))
+        scenario.cluster.run(milliseconds: 100)
+        #expect(listeners.map(\.lines.count) == [0, 1] && listeners.allSatisfy { $0.client.refusals.isEmpty })
+    }
+
     @Test("is notified of a payment at once from the leader, and within 10 ms from every replica")
     func soon() throws {
         let scenario = try Scenario(shards: 1)

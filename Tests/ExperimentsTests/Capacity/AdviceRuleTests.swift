@@ -58,7 +58,9 @@ struct AdviceRuleTests {
             let summary = forecast.summary
             // For a running cluster, what its trials have shown comes first.
             let lines = Array(summary.conclusion.drop { !$0.hasPrefix("No advice") && !$0.hasPrefix("For a peak") })
-            #expect(record.dirOption != nil || lines == summary.conclusion)
+            let warnings = summary.conclusion.prefix { $0.hasPrefix("This layout cannot survive") }
+            #expect(record.dirOption != nil || warnings + lines == summary.conclusion)
+            #expect(record.dirOption != nil || warnings.count == (question.survive == .both ? 1 : 0))
             guard let advice = summary.advice else {
                 #expect(lines[0].hasPrefix("No advice") && summary.verdict != .valid)
                 #expect(!forecast.text.contains("even without payments") || question.machine.diskBytes != nil)

@@ -237,8 +237,8 @@ struct OutageRowTests {
 
     @Test func anOutageAfterTheEndSaysSo() throws {
         var history = try History((.powerOff, 3, 5, 7))
-        history.outage(12...12.339)
-        #expect(history.words.contains("outage: shard 1, 5 s after the fault ended"))
+        history.outage(7.6...7.939)
+        #expect(history.words.contains("outage: shard 1, 0.6 s after the fault ended"))
     }
 
     @Test("a failed verdict tells the story of the worst shard, from logs of either format")
@@ -290,5 +290,31 @@ struct CatchUpWaitTests {
         #expect(try end { $1.lag = UInt64(500 + $0 % 2) } == 61)
         #expect(try end { $1.lag = UInt64(max(300, 400 - $0)) } == 161)
         #expect(try end { ($1.state, $1.lag) = (.stopped, UInt64(1_000 - $0)) } == 61)
+    }
+}
+
+struct SettledFaultTests {
+    @Test func anOutageAfterAFaultHasSettledIsWithoutAFaultButKeepsItsLimit() throws {
+        var history = try History((.slow, 2, 2, 3))
+        history.outage(13...13.9)
+        #expect(history.outages == [[]] && history.evaluation.service == .valid)
+        history.run.scenario.limits[.slow] = .init(outage: 0.5)
+        let reason = "without a fault, shard 1 stopped for 0.900 s; the limit is 0.500 s, that of fault 1"
+        #expect(history.evaluation.reasons == [reason] && history.evaluation.service == .failed)
+    }
+
+    @Test func aFaultOwnsOutagesUntilItsLeaderHasReturned() throws {
+        var history = try History((.kill, 3, 1, 2))
+        history.at(1.1, leader: 1)
+        history.at(12.6, leader: 3, handOverIsPlanned: true)
+        history.outage(12.5...12.55)
+        history.outage(14...14.9)
+        #expect(history.outages == [[50]] && history.words.contains("900 ms without a fault"))
+    }
+
+    @Test func aFaultThatLastsTakesOverFromOneThatHasSettled() throws {
+        var history = try History((.disk, 2, 2, 14), (.clock, 1, 3, 4))
+        history.outage(10...10.9)
+        #expect(history.outages == [[900], []])
     }
 }

@@ -38,9 +38,9 @@ struct ComparisonPageTests {
         let comparison = RunComparison(old: old, new: new)
         #expect(
             comparison.warnings == [
-                "c is only in the old result", "not under the same conditions: machine: one then, two now",
+                "c of old is not in every result", "not under the same conditions: machine: one in old; two in new",
             ])
-        let rows = comparison.text.split(separator: "\n").filter { $0.hasPrefix("throughput") }
+        let rows = comparison.text(all: false).split(separator: "\n").filter { $0.hasPrefix("throughput") }
         #expect(rows.map { $0.split(separator: " ").suffix(3) } == [["400", "200", "0.50"], ["100", "300", "3.00"]])
         #expect(PageTags.problems(ofReport: comparison.html) == [])
     }
@@ -54,7 +54,8 @@ struct ComparisonPageTests {
         }
         let comparison = try RunComparison(old: file("5ms", "kill"), new: file("20ms", "power-off"))
         #expect(comparison.warnings == ["the scenarios differ in 3 keys"])
-        #expect(comparison.text.contains(/cluster.latency +5ms +20ms\nfaults.1.kill +3 +-\nfaults.1.power-off +- +3/))
+        let text = comparison.text(all: false)
+        #expect(text.contains(/cluster.latency +5ms +20ms\nfaults.1.kill +3 +-\nfaults.1.power-off +- +3/))
         #expect(JSON.text(comparison.result).contains(#"{"key":"cluster.latency","new":"20ms","old":"5ms"}"#))
         #expect(comparison.html.contains("faults.1.power-off") && PageTags.problems(ofReport: comparison.html) == [])
         #expect(try RunComparison(old: file("5ms", "kill"), new: file("5ms", "kill")).warnings == [])
@@ -69,11 +70,14 @@ struct ComparisonPageTests {
                 return RunFile(runs: [run])
             }
         }
-        let comparison = RunComparison(old: series([(10, 0), (900, 0), (12, 0)]), new: series([(30, 0), (50, 2)]))
+        let comparison = RunComparison([
+            ("old", series([(10, 0), (900, 0), (12, 0)])), ("new", series([(30, 0), (50, 2)])),
+        ])
         let json = JSON.text(comparison.result)
-        #expect(json.contains(#""change":"worse","name":"latency, p99","new":40,"newText":"40 ms","old":12,"#))
+        #expect(json.contains(#""change":"same","name":"latency, p99","new":40,"newSpread":[30,50],"#))
+        #expect(json.contains(#""newText":"40 ms","old":12,"oldSpread":[10,900],"#))
         #expect(json.contains(#""change":"worse","name":"lost payments","new":2,"#))
-        #expect(comparison.text.contains("medians of 3 old runs and 2 new runs"))
+        #expect(comparison.text(all: false).contains("medians of 3 runs of old and 2 runs of new"))
     }
 
     @Test func aRunFileIsReadAgain() throws {

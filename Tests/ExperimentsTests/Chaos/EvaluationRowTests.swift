@@ -62,7 +62,7 @@ struct EvaluationRowTests {
         EvaluationSample.disturb(&run, 100..<101)
         let evaluation = Evaluation(run)
         #expect(evaluation.rows.map(\.late) == [40, 20, 10])
-        #expect(evaluation.text(in: "RUN").contains("Faults 1, 2 overlap"))
+        #expect(evaluation.text(in: "RUN").contains("Faults 1 and 2 overlap"))
         run.faults.remove(at: 1)
         #expect(!Evaluation(run).text(in: "RUN").contains("overlap"))
     }

@@ -9,7 +9,7 @@ struct EvaluationTextTests {
         var run = EvaluationSample.run([
             EvaluationSample.fault(), EvaluationSample.fault(2, .clock, at: 9),
         ])
-        run.outages = EvaluationSample.outages([41, 66, 41, 41]) + EvaluationSample.outages([15], at: 13)
+        run.outages = EvaluationSample.outages([41, 66, 41, 41]) + EvaluationSample.outages([15], at: 11.5)
         EvaluationSample.loseLeaders(&run, [38, 64, 39, 40])
         run.outages += EvaluationSample.outages([12], at: 2)
         run.scenario.seed = 7
@@ -32,7 +32,7 @@ struct EvaluationTextTests {
                 1  kill of node 3, which          4     64 ms    66 ms  0.5 s     0.3 s  2,910
                    led 4
                 2  clock of node 2 by +3 s        -         -    15 ms  0.5 s       0 s      0
-                     outage: shard 1, 2 s after the fault ended
+                     outage: shard 1, 0.5 s after the fault ended
 
                 payments      300,000 sent: 299,990 accepted, 10 rejected, 0 unknown
                               12 of them were in doubt at first, and were queried again

@@ -27,7 +27,7 @@ struct RunBudgetTests {
     @Test func theEstimateIsALittleMoreThanARealRunTook() {
         #expect(refusal(budget(peak, disk: 27e9)).contains("of disk for run"))
         #expect(refusal(budget(peak, memory: 1.3e9)).contains("of memory"))
-        #expect(refusal(budget(peak, disk: 36e9, memory: 2.2e9)) == "")
+        #expect(refusal(budget(peak, disk: 38e9, memory: 2.2e9)) == "")
     }
 
     @Test(arguments: [(10e9, 1e12), (5e9, 1e12), (1e12, 1e9)])
@@ -91,7 +91,7 @@ struct RunBudgetTests {
     }
 
     @Test func eachDiskHasItsOwnNeed() {
-        var apart = budget(peak, disk: 5e9)
+        var apart = budget(peak, disk: 6e9)
         apart.scenario.cluster = nil
         apart.disks[0].nodes = []
         apart.disks += [1, 2, 3].map { RunBudget.Disk(directory: nil, nodes: [$0], hasJournals: false, free: 10e9) }

@@ -23,7 +23,7 @@ struct ServiceVerdictTests {
             run.outages = EvaluationSample.outages([54, outage])
             run.withoutQuorum = [.init(of: 2, value: "no quorum", begin: 5, end: 9)]
             run.load.availabilityWithQuorum.served = 5
-            (run.load.availability, run.load.p99WaitMs) = (Availability(served: 9, unserved: [.unknown: 1]), 5_900)
+            (run.load.availability, run.load.p99Ms) = (Availability(served: 9, unserved: [.unknown: 1]), 5_900)
         }
         let excused = EvaluationSample.evaluated { lose(&$0, outage: 6_000) }
         let remark = "availability 90% is excused by a lost quorum; at other times it was 100%"
@@ -138,11 +138,14 @@ struct ServiceVerdictTests {
 
     @Test func anOutageNeedsNoFault() {
         #expect(
+            failures { $0.outages += EvaluationSample.outages([5_100], at: 7.4) }
+                == ["fault 1 stopped shard 1 for 5.100 s, 0.4 s after the fault ended; the limit is 5.000 s"])
+        #expect(
             failures { $0.outages += EvaluationSample.outages([5_100], at: 8) }
-                == ["fault 1 stopped shard 1 for 5.100 s, 1 s after the fault ended; the limit is 5.000 s"])
+                == ["without a fault, shard 1 stopped for 5.100 s; the limit is 5.000 s"])
         #expect(
             failures { ($0.faults, $0.outages) = ([], EvaluationSample.outages([5_100], at: 8)) }
-                == ["without any fault, shard 1 stopped for 5.100 s; the limit is 5.000 s"])
+                == ["without a fault, shard 1 stopped for 5.100 s; the limit is 5.000 s"])
     }
 
     @Test func whatSuspendsTheUsualLimits() {
@@ -177,7 +180,7 @@ struct ServiceVerdictTests {
 
 extension RunRecord {
     fileprivate mutating func measure(served: UInt64, _ unserved: [Availability.Cause: UInt64], p99 seconds: Double) {
-        (load.availability, load.p99WaitMs) = (Availability(served: served, unserved: unserved), seconds * 1_000)
-        (load.availabilityWithQuorum, load.p99WithQuorumMs) = (load.availability, load.p99WaitMs)
+        (load.availability, load.p99Ms) = (Availability(served: served, unserved: unserved), seconds * 1_000)
+        (load.availabilityWithQuorum, load.p99WithQuorumMs) = (load.availability, load.p99Ms)
     }
 }

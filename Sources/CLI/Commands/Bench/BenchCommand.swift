@@ -5,7 +5,6 @@ import SuanpanAdmin
 import SuanpanBenchmarks
 import SuanpanClearingModel
 import SuanpanCommandSupport
-import SuanpanConfiguration
 import SuanpanExperiments
 import SuanpanFiles
 import SuanpanRunner
@@ -47,6 +46,7 @@ struct BenchCommand: AsyncParsableCommand {
     @Option(in: 1...100, help: .advanced("Leader kills of the case failover (usually 10).")) var kills: Int?
     @Option(help: "Clearing shards (usually 6). Repeat the option to run each case with each number.")
     var shards: [Int] = []
+    @OptionGroup var layout: LayoutOptions
     @Option(help: "The seed of the random payments, as in 'suanpan load' (usually 1).") var seed: UInt64?
     @Option(
         in: 10_000...10_000_000_000, help: .advanced("Stored payments of the cases growth, billion and old-payments."))
@@ -92,7 +92,9 @@ struct BenchCommand: AsyncParsableCommand {
         let (file, problem) = try await interruptible { [benchmark] in await Self.run(scenarios, storage, benchmark) }
         let tables = file.runs.isEmpty && file.storage != nil ? [] : [BenchText.report(file.runs)]
         output.render(file, text: (tables + (file.storage ?? []).map(\.text)).joined(separator: "\n"))
-        if let old { (output.json ? Terminal.note : Terminal.out(_:))(RunComparison(old: old, new: file).text) }
+        if let old {
+            (output.json ? Terminal.note : Terminal.out(_:))(RunComparison(old: old, new: file).text(all: true))
+        }
         let code = problem ?? file.verdict.exitCode
         if code != ExitStatus.ok { throw ExitCode(code) }
     }
@@ -139,11 +141,12 @@ struct BenchCommand: AsyncParsableCommand {
 
     private func scenario(_ name: String) throws -> Scenario {
         let builtIn = Benchmark.cases.first { $0.name == name }
-        let read = { try ScenarioFile.read(TopologyFile.readText(name), file: name, defaults: Scenario(name: "")) }
+        let read = { try ScenarioFile.read(at: name, defaults: Scenario(name: "")) }
         guard var scenario = try builtIn ?? (FileStore.exists(name) ? read() : nil) else {
             let names = Self.names.joined(separator: ", ")
             throw Failure.usage("--case '\(name)': choose one of \(names), or name a scenario file")
         }
+        try layout.apply(to: &scenario)
         guard scenario.cluster != nil else {
             throw Failure.usage("--case '\(name)' has no cluster: add for example 'cluster: {nodes: 3, shards: 6}'")
         }

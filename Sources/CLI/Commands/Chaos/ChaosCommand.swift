@@ -54,10 +54,10 @@ struct DrawOptions: ParsableArguments {
     var firstSeed: UInt64 { seed ?? Clocks.wall().milliseconds % 1_000_000 }
 
     /// Draws a scenario with a cluster of its own.
-    func scenario(seed: UInt64) -> Scenario {
+    func scenario(seed: UInt64, cluster: Scenario.Cluster) -> Scenario {
         .drawn(
             seed: seed, profile: profile ?? .minority, seconds: duration?.seconds ?? 60, rate: rate,
-            cluster: Scenario.Cluster())
+            cluster: cluster)
     }
 
     /// Draws a scenario for a cluster that runs, of the faults that it allows. It never wipes one of its disks.

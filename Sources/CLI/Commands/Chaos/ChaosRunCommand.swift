@@ -1,7 +1,6 @@
 import ArgumentParser
 import ServiceLifecycle
 import SuanpanCommandSupport
-import SuanpanConfiguration
 import SuanpanExperiments
 import SuanpanFiles
 import SuanpanRunner
@@ -45,11 +44,29 @@ struct ChaosRunCommand: AsyncParsableCommand {
               suanpan chaos run --seed 19 --for 10s --rate 2000 --out run-19
             """)
     @OptionGroup var location: WorkspaceOptions
-    @Argument(help: "The name of a built-in scenario, or a YAML file.", completion: .file(extensions: ["yaml"]))
+    @Argument(
+        help: "The name of a built-in scenario, a YAML file, or the directory of an earlier run.",
+        completion: .file(extensions: ["yaml"]))
     var file: String?
     @OptionGroup var draw: DrawOptions
     @Option(help: "Inject only the faults with these numbers, as in 1,4.") var only: String?
     @Option(help: "Leave out the faults with these numbers, as in 3.") var without: String?
+    @Option(
+        help: ArgumentHelp(
+            """
+            A limit as in the scenario's 'expect', such as p99=1s or availability=99.9%. Repeat the option for more \
+            of \(ScenarioFile.runLimits.joined(separator: ", ")).
+            """, valueName: "figure=limit"))
+    var expect: [String] = []
+    @Option(
+        in: DurationOption(seconds: 10)...DurationOption(argument: "24h")!,
+        help: """
+            Repeat a failed run with fewer faults for at most this time, and leave the smallest scenario that still \
+            fails in the same way in --out. The exit code is 3 if the failure does not return.
+            """)
+    var shrink: DurationOption?
+    @OptionGroup var layout: LayoutOptions
+    @OptionGroup var traffic: TrafficOptions
     @Flag(help: "Drop the limits on outages, p99 and recovery times, except for those in your own file.")
     var unlimited = false
     @Option(in: 1...10_000, help: "The number of runs, each with the next seed, and with a folder of its own in --out.")
@@ -70,6 +87,9 @@ struct ChaosRunCommand: AsyncParsableCommand {
         try output.check()
         let seed = draw.firstSeed
         let scenario = try await scenario(seed: seed)
+        guard shrink == nil || count == nil && output.junit == nil else {
+            throw Failure.usage("--shrink makes its own series of runs: leave out --count and --junit")
+        }
         try scenario.requireMeasuredLimits()
         if scenario.cluster != nil { try scenario.load.requirePossibleDebtor() }
         if dryRun {
@@ -88,6 +108,7 @@ struct ChaosRunCommand: AsyncParsableCommand {
         let lock = try RunLock(existing: run.takesCluster ? location.workspace : nil)
         defer { lock.release() }
         Build.warnIfDebug()
+        if let shrink { return try await self.shrink(scenario, in: run.directory, for: shrink.duration) }
         if let count {
             if let needs = try await run.requireRoom(forRuns: count, on: location.workspace) { Terminal.note(needs) }
             return try await runSeries(of: count, scenario.name, from: seed)
@@ -144,7 +165,10 @@ struct ChaosRunCommand: AsyncParsableCommand {
 
     private var isElsewhere: Bool { location.workspace.admin.processes == nil }
 
-    private func chaosRun(
+    /// The argument, or the scenario in it if it is the directory of a run.
+    var scenarioPath: String? { file.map { FileStore.exists("\($0)/run.json") ? "\($0)/scenario.yaml" : $0 } }
+
+    func chaosRun(
         _ scenario: Scenario, in directory: String?, log: @escaping Testbed.Log
     ) async throws -> ChaosRun {
         if !allowCommands { try scenario.requireNoCommands() }
@@ -164,7 +188,12 @@ struct ChaosRunCommand: AsyncParsableCommand {
     /// The scenario that the argument names, or the one that is drawn from the seed.
     private func scenario(seed: UInt64) async throws -> Scenario {
         guard let file else {
-            if location.dir == nil { return try selected(draw.scenario(seed: seed)) }
+            if location.dir == nil {
+                return try selected(draw.scenario(seed: seed, cluster: layout.cluster(from: Scenario.Cluster())))
+            }
+            guard !layout.isGiven else {
+                throw Failure.usage("--dir has a layout already: leave out --topology and --leaders")
+            }
             return try await selected(draw.scenario(seed: seed, for: location.workspace))
         }
         if draw.isForDrawing {
@@ -180,8 +209,8 @@ struct ChaosRunCommand: AsyncParsableCommand {
                 scenario.subscribers = nil
                 scenario.windows = nil
             }
-        } else if FileStore.exists(file) {
-            scenario = try ScenarioFile.read(TopologyFile.readText(file), file: file)
+        } else if let path = scenarioPath, FileStore.exists(path) {
+            scenario = try ScenarioFile.read(at: path)
         } else {
             throw Failure.usage(
                 "\(file) is no built-in scenario, and cannot be read as a file: see 'suanpan chaos list --all'")
@@ -196,9 +225,12 @@ struct ChaosRunCommand: AsyncParsableCommand {
         return try selected(scenario)
     }
 
-    /// The scenario with the traps of `--crash`, and the steps that `--only` and `--without` leave.
-    private func selected(_ scenario: Scenario) throws(Failure) -> Scenario {
+    /// The scenario as the other options change it.
+    private func selected(_ scenario: Scenario) throws -> Scenario {
         var scenario = scenario
+        // Random faults were drawn for their cluster.
+        if file != nil { try layout.apply(to: &scenario) }
+        try traffic.apply(to: &scenario, hasRate: draw.rate != nil)
         if crash {
             guard scenario.traps != nil else {
                 throw Failure.usage("--crash needs a scenario with 'traps', such as 'integration'")
@@ -216,6 +248,15 @@ struct ChaosRunCommand: AsyncParsableCommand {
             return Set(numbers)
         }
         let without = try numbers(without, "without") ?? []
-        return scenario.selecting(only: try numbers(only, "only"), without: without)
+        scenario = scenario.selecting(only: try numbers(only, "only"), without: without)
+        for limit in expect {
+            let parts: [String] = limit.split(separator: "=", maxSplits: 1).map(String.init)
+            guard parts.count == 2, ScenarioFile.runLimits.contains(parts[0]) else {
+                let keys: String = ScenarioFile.runLimits.joined(separator: ", ")
+                throw Failure.usage("--expect '\(limit)': give FIGURE=LIMIT, as in p99=1s. The figures are \(keys)")
+            }
+            try ScenarioFile.expect([parts[0]: parts[1]], in: &scenario)
+        }
+        return scenario
     }
 }

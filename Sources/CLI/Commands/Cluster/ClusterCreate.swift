@@ -78,6 +78,9 @@ struct NewClusterOptions: ParsableArguments {
     @Option(help: "Closed business days whose payments are kept, 1 to 30 (default 2).") var retainedDays: Int?
     @Option(help: "A topology file instead of these numbers.", completion: .file(extensions: ["yaml"]))
     var topology: String?
+    @Option(help: "A simulated one-way latency between all cities, as in 20ms.", transform: cityLatency)
+    var latency: Double?
+    @Option(help: "The city of all leaders (default: they are spread over the nodes).") var leaders: String?
     @Option(help: "The base port: with 7400, node 3 has 7403 and 7413 (default: a free block).")
     var ports: UInt16?
     @Flag(help: "No simulated banks, and no payment needs authorisation.") var noAuthorisation = false
@@ -97,7 +100,7 @@ struct NewClusterOptions: ParsableArguments {
             "--participants": participants, "--gateways": gateways, "--retained-days": retainedDays,
             "--topology": topology.map { (try? TopologyOption.text($0)) ?? "" }, "--log-level": logLevel?.rawValue,
             "--log-format": logFormat?.rawValue, "--no-authorisation": noAuthorisation ? true : nil,
-            "--nodes-per-machine": nodesPerMachine,
+            "--nodes-per-machine": nodesPerMachine, "--latency": latency, "--leaders": leaders?.lowercased(),
         ]
         return values.compactMapValues { $0?.description }
     }
@@ -139,6 +142,10 @@ struct NewClusterOptions: ParsableArguments {
             plan = try TopologyPlan(
                 nodes: nodes, shards: shards ?? usualShards, replicas: replicas ?? (nodes < 3 ? 1 : 3), cities: cities,
                 retainedDays: retainedDays ?? Limits.usualRetainedDays, nodesPerMachine: perMachine)
+        }
+        if let latency { plan.setLatency(milliseconds: UInt32(latency)) }
+        if let leaders, let (problem, remedy) = plan.setLeaders(in: leaders) {
+            throw Failure.usage("--leaders: \(problem): \(remedy)")
         }
         if let ports { try plan.setPorts(base: ports) }
         var new = try NewCluster(

@@ -5,10 +5,10 @@ import SuanpanClearingModel
 import SuanpanClient
 import SuanpanCommandSupport
 import SuanpanFaults
+import SuanpanRunner
 import SuanpanScenarios
 import SuanpanSimulatedBanks
 import SuanpanSupervisor
-import SuanpanTestAccounts
 import SuanpanWorkload
 import SuanpanWorkspace
 import Synchronization
@@ -35,9 +35,10 @@ struct LoadCommand: AsyncParsableCommand {
     @Option(
         help: """
             Payments per second (TPS), steps as in 20000:30s,0:5s,80000:30s, or max for the most in a closed loop. \
-            0 is a pause, and the last rate lasts until the load ends.
+            0 is a pause, and the last rate lasts until the load ends. Default: 10000.
             """)
-    var rate = "10000"
+    var rate: String?
+    @OptionGroup var traffic: TrafficOptions
     @Option(in: 1...Limits.maximumRecords, help: .advanced("The batch size: the most payments in one request."))
     var batch = 1
     @Option(help: .advanced("Connections in all, with one certificate for all institutions, like a service bureau."))
@@ -101,7 +102,11 @@ struct LoadCommand: AsyncParsableCommand {
         Build.warnIfDebug()
         let banks = try await startBanks(for: load)
         defer { banks?.task.cancel() }
-        let result = try await run(load)
+        let supervisor: SupervisorClient = SupervisorClient(location.workspace)
+        let earlier: Child? = try await replaceBanks(for: load, supervisor)
+        let ended: Result<LoadResult, any Error> = await Result { try await run(load) }
+        if let earlier { try? await supervisor.restoreBanks(earlier) }
+        let result: LoadResult = try ended.get()
         if let error = banks?.state.error { Terminal.note("the simulated banks ended early: \(error)") }
         for error in result.errors.suffix(5) { Terminal.note("connection: \(error)") }
         output.render(result)
@@ -149,43 +154,47 @@ struct LoadCommand: AsyncParsableCommand {
     }
 
     private func load() async throws -> LoadConfiguration {
-        let plan = try plan()
+        var scenario: Scenario = Scenario(name: "")
+        scenario.load.rate = rate == "max" ? nil : try curve(rate ?? "10000")
+        try traffic.apply(to: &scenario, hasRate: rate != nil)
+        let plan = try plan(scenario.load)
         let payers = try resuming.behaviour()
         try OutputFile.requireWritable(journal, flag: "journal")
         try OutputFile.requireWritable(series, flag: "series")
         try OutputFile.requireWritable(plant, flag: "plant")
-        var load = try await location.workspace.loadConfiguration(plan: plan, asBureau: connections != nil)
+        var load = try await location.workspace.loadConfiguration(
+            plan: plan, asBureau: connections != nil, banks: scenario.bankTable)
+        if try load.banks == nil && location.workspace.state().participants == 0 {
+            Terminal.noteWithoutWaiting("all banks pay equal shares: --banks gives each its own")
+        }
         let nodes = load.topology.nodes.count
         if let connections, connections < nodes {
             throw Failure.usage(
                 "--connections \(connections): give \(nodes) or more, any of the \(nodes) nodes may lead")
         }
         load.mix = try mix ?? usualMix(location.workspace)
-        load.credits = credits
-        load.authorisations = authorise
         load.payers = payers
         load.plants = plant != nil
-        load.seed = seed
-        load.batch = batch
-        load.connections = connections
-        load.requestsPerShard = perShard
-        load.requestsPerConnection = perConnection
-        load.window = inFlight
-        load.warmUpSeconds = warmUp?.seconds ?? 0
         load.journalPath = journal
         load.seriesPath = series
-        try load.setLargestDebtor(largestDebtor)
+        var wanted: Scenario.Load = scenario.load
+        (wanted.mix, wanted.credits, wanted.authorise, wanted.largestDebtor) = (
+            load.mix, credits, authorise, largestDebtor
+        )
+        (wanted.seed, wanted.batch, wanted.connections, wanted.warmUp) = (
+            seed, batch, connections, warmUp?.seconds ?? 0
+        )
+        (wanted.perShard, wanted.perConnection, wanted.inFlight) = (perShard, perConnection, inFlight)
+        try wanted.configure(&load)
         if load.mix == .clearing { try location.workspace.addVisitors(to: &load) }
         return load
     }
 
-    private func plan() throws(Failure) -> LoadPlan {
-        let isMaximum = rate == "max"
-        if inFlight != nil, !isMaximum {
+    private func plan(_ wanted: Scenario.Load) throws(Failure) -> LoadPlan {
+        if inFlight != nil, wanted.rate != nil {
             throw Failure.usage("--in-flight goes with --rate max: at a rate, payments leave when due")
         }
-        var load = Scenario.Load()
-        load.rate = isMaximum ? nil : try curve()
+        var load: Scenario.Load = wanted
         load.warmUp = warmUp?.seconds ?? 0
         let written = (load.rate?.lastBegin ?? 0) + (load.rate?.steps.last?.seconds ?? 30)
         let plan = load.plan(seconds: duration?.seconds ?? written)
@@ -195,7 +204,7 @@ struct LoadCommand: AsyncParsableCommand {
         return plan
     }
 
-    private func curve() throws(Failure) -> RateCurve {
+    private func curve(_ rate: String) throws(Failure) -> RateCurve {
         func refusal(_ text: String) -> Failure { .usage("--rate '\(rate.shortened(to: 40))': \(text)") }
         let curve: RateCurve
         do { curve = try RateCurve(reading: rate) } catch { throw refusal("\(error); or write max") }
@@ -204,6 +213,14 @@ struct LoadCommand: AsyncParsableCommand {
         }
         guard curve != 0 else { throw refusal("nothing would be sent: give a rate above 0") }
         return curve
+    }
+
+    /// Lets a local cluster's simulated banks follow the load's table and city. Returns those that ran before.
+    private func replaceBanks(for load: LoadConfiguration, _ supervisor: SupervisorClient) async throws -> Child? {
+        guard load.banks != nil || load.city != nil, load.mix == .clearing,
+            try location.workspace.supervision()?[Child.banks().name]?.isRunning == true
+        else { return nil }
+        return try await supervisor.replaceBanks(location.workspace.bankOptions(table: load.banks, city: load.city))
     }
 
     /// Plays the banks of a cluster on other machines. Whoever chooses the mix may have other banks, which these would
@@ -215,12 +232,10 @@ struct LoadCommand: AsyncParsableCommand {
             Terminal.noteWithoutWaiting("with --mix, the load plays no banks: 'suanpan simulate bank' does")
             return nil
         }
-        var banks = BankConfiguration(
-            topology: load.topology, identities: try Access.bureaus(for: load.population.participants.banks, workspace),
-            agreementFile: workspace.agreementFile)
-        banks.behaviour = .usual
-        banks.behaviour.declinesOnlyLoad = true
-        banks.testAccounts = TestAccountTokens(key: try workspace.accountKey())
+        var behaviour: BankBehaviour = .usual
+        behaviour.declinesOnlyLoad = true
+        let banks = try BankConfiguration(
+            load.population.participants.banks, behaviour, table: load.banks, city: load.city, in: workspace)
         return try await RunningBanks.begin(banks)
     }
 

@@ -86,10 +86,11 @@ struct PaymentLookUp: ParsableArguments {
             fetched = FetchReply(line.decision, line.payment)
         }
         try payment.require(fetched?.payment)
-        let report = await PaymentReport(
+        var report = await PaymentReport(
             payment, result, to: fetched?.payment?.creditor, isRepeated: true, in: workspace
         )
         .addingRepairURL(for: fetched?.payment, from: client)
+        report.response = fetched?.payment?.act
         guard case .decided(let decision) = result, decision.status != .notFound else {
             if case .decided = result, let viewer, viewer != id.debtor, viewer != id.instructing {
                 // The payment may be accepted, so the exit code must not be 1.
@@ -177,6 +178,8 @@ private struct PaymentDetails: Encodable {
     var related: String?
     /// What has become of the authorisation request.
     var authorisation: String?
+    /// True if the response was recorded after the deadline; otherwise `nil`.
+    var isResponseLate: Bool?
     var isSettled: Bool?
     /// The payment that has paid for the purchase after this one had failed.
     var paidBy: String?
@@ -204,6 +207,7 @@ private struct PaymentDetails: Encodable {
             agreement = given(record.agreement)
         }
         authoriser = record.authoriser
+        if outcome?.lateness(of: record.act) != nil { isResponseLate = true }
         authorisation =
             switch record.act {
             case .accept: "approved"
@@ -223,7 +227,8 @@ private struct PaymentDetails: Encodable {
     var parties: [ParticipantID] { [debtor, instructing] + [creditor].compactMap { $0 } }
 
     func text(_ names: ParticipantNames, adding facts: [(name: String, text: String)]) -> String {
-        let response = authoriser.map { "\(authorisation ?? ""); authoriser \(names.label($0))" }
+        let late: String = isResponseLate == true ? ", but recorded after the deadline" : ""
+        let response = authoriser.map { "\(authorisation ?? "")\(late); authoriser \(names.label($0))" }
         var rows: [(String, String?)] = [
             ("amount", amount.map { "\(Money($0, currency: currency ?? 0))" }), ("debtor", names.label(debtor)),
             ("creditor", creditor.map { names.label($0) }), ("instructed by", names.label(instructing)), ("kind", kind),

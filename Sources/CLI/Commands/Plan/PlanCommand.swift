@@ -3,9 +3,11 @@ import SuanpanCapacity
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanCommandSupport
+import SuanpanConfiguration
 import SuanpanExperiments
 import SuanpanFaults
 import SuanpanRunner
+import SuanpanScenarios
 import SuanpanSupervisor
 import SuanpanText
 import SuanpanVerdicts
@@ -16,9 +18,10 @@ struct PlanCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "plan", abstract: "Measure a cluster's capacity, and say which machines to buy.",
         discussion: """
-            This makes a cluster of three nodes, and measures its service against the offered load: whole, and with a \
-            city lost. It fits a model to that, checks the model against further runs, measures a gateway, and removes \
-            everything again. That takes about five minutes, in which the machine should do nothing else.
+            This makes a cluster of three nodes, or that of --topology, and measures its service against the offered \
+            load: whole, and with a city lost. It fits a model to that, checks the model against further runs, \
+            measures a gateway, and removes everything again. That takes about five minutes, in which the machine \
+            should do nothing else.
 
             The result stays in a file. --from answers other questions from it, without a new measurement, and \
             'suanpan chaos report' compares two. docs/operating/capacity-planning.md explains the advice.
@@ -43,6 +46,12 @@ struct PlanCommand: AsyncParsableCommand {
             with --dir that of the cluster.
             """, transform: cityLatency)
     var latency: Double?
+    @OptionGroup var layout: LayoutOptions
+    @Option(
+        help: "A table of banks. The trials have their shares and timeouts.", completion: .file(extensions: ["csv"]))
+    var banks: String?
+    @Option(help: "A day's times and rates, which give --peak and --average.", completion: .file(extensions: ["csv"]))
+    var day: String?
     @Option(
         help: """
             The CPU limit of each node in cores, as in 0.2. The plan then also measures how six nodes scale, which \
@@ -85,7 +94,19 @@ struct PlanCommand: AsyncParsableCommand {
                 throw Failure.usage("\(from) was not measured with that \(flag): leave out --from to measure it")
             }
         }
-        let requirements = try requirements.read(earlier?.requirements, date: Clocks.wall().milliseconds)
+        guard from == nil || banks == nil, from == nil && dir == nil || !layout.isGiven else {
+            throw Failure.usage("--topology and --leaders need a new cluster, and --banks a new measurement")
+        }
+        var flags: PlanFlags = requirements
+        if let day {
+            guard flags.peak == nil, flags.average == nil else {
+                throw Failure.usage("--day gives the peak and the average: leave out --peak and --average")
+            }
+            let curve: DayCurve = try DayCurve(InputFile(day, limit: .table))
+            (flags.peak, flags.average) = (max(Int(curve.peak.rounded()), 1), max(Int(curve.mean.rounded()), 1))
+            Terminal.note("\(day): \(curve.text)")
+        }
+        let requirements = try flags.read(earlier?.requirements, date: Clocks.wall().milliseconds)
         let verdict = if let earlier { try forecast(earlier, requirements) } else { try await measure(requirements) }
         try verdict.exit()
     }
@@ -104,10 +125,11 @@ struct PlanCommand: AsyncParsableCommand {
         return forecast.verdict
     }
 
-    private func measure(_ requirements: PlanRequirements) async throws -> Verdict {
+    private func measure(_ asked: PlanRequirements) async throws -> Verdict {
         let existing = dir.map { Workspace(path: $0) }
         Terminal.workspace = existing?.explicitPath
-        let empty = try record(requirements, existing)
+        let empty = try record(asked, existing)
+        let requirements: PlanRequirements = empty.requirements
         let file = resultFile ?? "plan-\(Clocks.wall().stamp).json"
         try OutputFile.requireWritable(file, flag: "out")
         let disk = existing?.root ?? file.lastIndex(of: "/").map { String(file[...$0]) } ?? "."
@@ -140,6 +162,20 @@ struct PlanCommand: AsyncParsableCommand {
         record.dirOption = existing?.dirOption
         record.largestDebtor = existing == nil ? nil : requirements.largestDebtor
         (record.latency, record.cpus) = (latency, cpus)
+        if layout.isGiven {
+            var usual = Scenario.Cluster()
+            (usual.nodes, usual.cities, usual.shards) = (cluster.nodes, "\(cluster.cities)x1", cluster.shards)
+            record.layout = try layout.cluster(from: usual)
+            record.layout?.latency = latency.map { UInt32($0) }
+            let topology: ClusterTopology? = try record.layout?.plan().complete(
+                cluster: ClusterID(high: 0, low: 1), base: PortBlock.firstBase)
+            record.cluster = topology.map(ClusterShape.init) ?? cluster
+            record.latency = topology?.distances.map { Double($0.milliseconds) }.max()
+        }
+        record.banks = try banks.map { try BankTable(InputFile($0, limit: .table)) }
+        if let largest = record.banks?.shares[0].share, existing == nil, requirements.largestDebtor == nil {
+            record.requirements.largestDebtor = (largest * (1 - Population.payoutShare)).rounded(places: 3)
+        }
         record.mix = mix ?? record.mix
         record.conditions["commit"] = Suanpan.commit
         return record
@@ -147,7 +183,7 @@ struct PlanCommand: AsyncParsableCommand {
 }
 
 /// Reads a time such as `20ms`, as whole milliseconds.
-private func cityLatency(_ text: String) throws -> Double {
+func cityLatency(_ text: String) throws -> Double {
     let range = Limits.cityDistance
     guard let milliseconds = Double(seconds: text).flatMap({ UInt32(exactly: ($0 * 1_000).rounded(places: 6)) }),
         range.contains(milliseconds)

@@ -1,10 +1,15 @@
 import ArgumentParser
 import SuanpanAdmin
 import SuanpanClearingModel
+import SuanpanClient
 import SuanpanCommandSupport
+import SuanpanFaults
+import SuanpanScenarios
 import SuanpanSimulatedBanks
 import SuanpanSupervisor
 import SuanpanTestAccounts
+import SuanpanText
+import SuanpanWorkload
 import SuanpanWorkspace
 
 struct BankCommand: AsyncParsableCommand {
@@ -37,6 +42,12 @@ struct BankCommand: AsyncParsableCommand {
     var participants = "all"
     @Option(help: .advanced("The participants to leave out, as in 104,105.")) var except: String?
     @OptionGroup var responses: BankResponseOptions
+    @Option(
+        name: .customLong("banks"), help: "A table of banks with their own response times and cities.",
+        completion: .file(extensions: ["csv"]))
+    var table: String?
+    @Option(help: "The city of the banks that have none in the table. Their messages take its simulated distances.")
+    var city: String?
     @Flag(
         help: .advanced(
             "Also respond to requests that are pending already. The nodes scan all retained payments for them."))
@@ -56,12 +67,9 @@ struct BankCommand: AsyncParsableCommand {
         let workspace = location.workspace
         let behaviour = try responses.behaviour()
         let atGateway = GatewayParticipants(workspace)
+        let table: BankTable? = try table.map { try BankTable(InputFile($0, limit: .table)) }
         func configuration(of banks: [ParticipantID]) throws -> BankConfiguration {
-            var configuration = BankConfiguration(
-                topology: try workspace.topology(), identities: try Access.bureaus(for: banks, workspace),
-                agreementFile: workspace.agreementFile)
-            configuration.behaviour = behaviour
-            configuration.testAccounts = TestAccountTokens(key: try workspace.accountKey())
+            var configuration = try BankConfiguration(banks, behaviour, table: table, city: city, in: workspace)
             configuration.subscribesToBookings = bookings
             configuration.isFromStart = fromStart
             configuration.leftOut = { atGateway.now }
@@ -113,6 +121,28 @@ struct BankCommand: AsyncParsableCommand {
             ids.append(try await ParticipantOption(argument: String(word)).id(in: workspace, flag: flag))
         }
         return ids
+    }
+}
+
+extension BankConfiguration {
+    /// Banks with one certificate, or a few, for each city.
+    init(
+        _ banks: [ParticipantID], _ behaviour: BankBehaviour, table: BankTable?, city: String?, in workspace: Workspace
+    ) throws {
+        self.init(topology: try workspace.topology(), identities: [], agreementFile: workspace.agreementFile)
+        let known: [String] = topology.nodes.map(\.city)
+        let own: [ParticipantID: String?] = Dictionary(
+            uniqueKeysWithValues: table?.banks.map { ($0.id, $0.city) } ?? [])
+        for (name, ids) in Dictionary(grouping: banks, by: { (own[$0] ?? nil) ?? city }).sorted(by: {
+            $0.value[0] < $1.value[0]
+        }) {
+            let bureaus: [ClientIdentity] = try Access.bureaus(for: ids, workspace)
+            identities += bureaus
+            cities += repeatElement(try known.city(named: name), count: bureaus.count)
+        }
+        self.behaviour = behaviour
+        self.behaviour.table = table.map(ResponseTimes.init)
+        testAccounts = TestAccountTokens(key: try workspace.accountKey())
     }
 }
 

@@ -10,7 +10,7 @@ struct LinkQuality {
     static let longestUsual = MonotonicTime.Span.milliseconds(2 * UInt64(Limits.cityDistance.upperBound))
 
     /// It is never above `longestUsual`, because both ends may start during a fault.
-    private var shortest = longestUsual
+    private(set) var shortest = longestUsual
     /// What this end has measured last.
     private(set) var ownLag = MonotonicTime.Span.zero
     private(set) var lag = Lag()

@@ -119,10 +119,10 @@ final class Links: NodePart {
 
     /// Replies to requests of one connection, each with its part of the decisions.
     ///
-    /// - Parameter delay: how long the authorisations of the shard take, in milliseconds.
+    /// `Decisions` explains `delay` and `roundTrip`.
     func send(
         _ decisions: ArraySlice<Decision>, _ type: FrameType, of shard: ShardID, delay: UInt16 = 0,
-        to requests: some Collection<PendingRequest>
+        roundTrip: UInt16 = 0, to requests: some Collection<PendingRequest>
     ) {
         // A decision counts even if its sender has gone, because the sender's retry will not count.
         if type == .submitReply { context.metrics.count(decisions) }
@@ -133,7 +133,8 @@ final class Links: NodePart {
                 for request in requests {
                     Decisions.encode(
                         type, request: request.reply.request, shard: shard,
-                        UnsafeBufferPointer(rebasing: rest.prefix(request.count)), responseDelay: delay, into: &writer)
+                        UnsafeBufferPointer(rebasing: rest.prefix(request.count)), responseDelay: delay,
+                        quorumRoundTrip: roundTrip, into: &writer)
                     rest = rest.dropFirst(request.count)
                 }
             }

@@ -275,7 +275,9 @@ extension Payments {
         }
         leader.replica.queue.add(-decisions.count, to: account)
         links.release(requests)
-        links.send(decisions, .submitReply, of: leader.shard, delay: leader.responseDelay.milliseconds, to: requests)
+        links.send(
+            decisions, .submitReply, of: leader.shard, delay: leader.responseDelay.milliseconds,
+            roundTrip: leader.group.quorumRoundTrip, to: requests)
     }
 
     private func checkDuplicates(

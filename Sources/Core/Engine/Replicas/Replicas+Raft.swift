@@ -171,6 +171,12 @@ extension Replicas {
                 pace.lastIndex = max(other.summary.last.index, other.summary.committed.index)
                 group.raft.paces.append(pace)
             }
+            guard group.isLeader else { continue }
+            // Before its first round trip, a link knows only the longest usual one.
+            let distance: MonotonicTime.Span? = group.raft.fastestQuorum {
+                min(links.peer($0.node)?.quality.shortest ?? .zero, $0.roundTrip)
+            }
+            group.quorumRoundTrip = UInt16(clamping: Int(distance?.milliseconds ?? 0))
         }
     }
 

@@ -1,3 +1,4 @@
+import SuanpanAdmin
 import SuanpanReports
 import SuanpanText
 import SuanpanWorkload
@@ -5,7 +6,7 @@ import SuanpanWorkload
 extension ConsoleHistory {
     /// The most faults that are drawn. More would not be readable.
     private static let mostFaults = 20
-    /// In seconds. A load that has reported no latency for longer has ended, or gets no outcomes.
+    /// In seconds. A load that has reported nothing for longer has ended.
     private static let longestSilence = 3.0
 
     /// The charts of what payers notice, without a heading. They take less than 40 KB.
@@ -45,22 +46,32 @@ extension ConsoleHistory {
         return Chart("Throughput (TPS)", [line], on: axis, scale: .steady(to: line.highest), text: Readable.whole)
     }
 
+    /// A figure of each second that a load has reported. The line breaks between two loads.
+    private func points(_ now: Double, _ value: (LoadInterval) -> Double?) -> [Series.Point] {
+        var points: [Series.Point] = []
+        for (time, second) in loads {
+            if let last = points.last, time - now - last.x > Self.longestSilence { points.append(.init(last.x, nil)) }
+            points.append(Series.Point(time - now, value(second)))
+        }
+        return points
+    }
+
     /// From the moment at which a payment is due until its sender has the final outcome, with the bank's response.
     private func endToEndChart(_ now: Double, _ axis: Axis) -> Chart {
-        let latest = latencies.last.flatMap { now - $0.time < Self.longestSilence ? $0.second : nil }
-        func line(_ name: String, _ look: Series.Look, _ value: (LoadInterval) -> Double) -> Series {
-            var points: [Series.Point] = []
-            for (time, second) in latencies {
-                if let last = points.last, time - now - last.x > Self.longestSilence {
-                    points.append(.init(last.x, nil))
-                }
-                points.append(Series.Point(time - now, value(second)))
-            }
-            return Series("\(name): \(latest.map(value).map(Readable.milliseconds) ?? "none")", look, points)
+        let latest = loads.last.flatMap { now - $0.time < Self.longestSilence ? $0.second : nil }
+        func line(_ name: String, _ look: Series.Look, _ value: (LoadInterval) -> Double?) -> Series {
+            Series("\(name): \(latest.flatMap(value).map(Readable.milliseconds) ?? "none")", look, points(now, value))
         }
-        let lines = [line("p50", .blue) { $0.p50Ms }, line("p99", .orange) { $0.p99Ms }]
+        var lines = [
+            line("p50", .blue) { $0.maxMs > 0 ? $0.p50Ms : nil },
+            line("p99", .orange) { $0.maxMs > 0 ? $0.p99Ms : nil },
+        ]
+        // The percentiles have a payment only when its wait has ended.
+        if loads.contains(where: { $0.second.waitingMs != nil }) {
+            lines.append(line("still waiting", .thin, \.waitingMs))
+        }
         let scale = Scale.logarithmic(for: [10, 100] + lines.flatMap(\.points).compactMap(\.y))
-        guard !latencies.isEmpty else {
+        guard !loads.isEmpty else {
             return Chart(
                 "End-to-end latency: start a load to measure it", [], on: axis, scale: scale,
                 text: Readable.milliseconds)
@@ -69,18 +80,22 @@ extension ConsoleHistory {
     }
 
     private func uptimeChart(_ now: Double, _ axis: Axis) -> Chart {
-        func line(_ name: String, _ look: Series.Look, _ values: [Double?]) -> Series {
-            let points = zip(shares, values).map { poll, value in Series.Point(poll.time - now, value.map { 100 * $0 })
-            }
-            return Series(
-                "lowest \(name): \(values.compactMap(\.self).min()?.percentRoundedDown ?? "none")", look, points)
+        func line(_ name: String, _ look: Series.Look, _ points: [Series.Point]) -> Series {
+            let lowest: String = points.compactMap(\.y).min()?.percentRoundedDown ?? "none"
+            return Series("lowest \(name): \(lowest)", look, points.map { Series.Point($0.x, $0.y.map { 100 * $0 }) })
+        }
+        // While payments wait for a shard, too few of them end to show that.
+        let served: [Series.Point] = points(now) {
+            $0.waitingMs == nil || $0.offered == 0
+                ? $0.availability.share : min(Double($0.served) / Double($0.offered), 1)
         }
         let lines = [
-            line("uptime", .blue, shares.map(\.uptime)), line("availability", .orange, shares.map(\.availability)),
+            line("uptime", .blue, uptimes.map { Series.Point($0.time - now, $0.share) }),
+            line("availability", .orange, served),
         ]
-        let lowest = shares.map { min($0.uptime, $0.availability ?? 1) }.min()
+        let lowest: Double? = lines.flatMap(\.points).compactMap(\.y).min()
         // A failover costs a few per cent of two seconds, which an axis from 0 would hide.
-        let bottom = [96.0, 92, 80, 60].first { $0 <= 100 * (lowest ?? 1) } ?? 0
+        let bottom = [96.0, 92, 80, 60].first { $0 <= lowest ?? 100 } ?? 0
         return Chart("Uptime and availability", lines, on: axis, scale: .linear(from: bottom, to: 100)) {
             "\(Readable.whole($0))%"
         }

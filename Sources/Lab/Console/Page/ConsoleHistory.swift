@@ -42,11 +42,10 @@ package struct ConsoleHistory: Sendable {
     /// The longest failover of each second, in milliseconds. An average would hide one of 40 ms.
     private(set) var failovers: [Double: Double] = [:]
     private(set) var faults: [PastFault] = []
-    /// The seconds that loads have measured, in which payments have ended.
-    private(set) var latencies: [(time: Double, second: LoadInterval)] = []
+    /// The seconds that loads have measured.
+    private(set) var loads: [(time: Double, second: LoadInterval)] = []
     /// From 0 to 1, for the time since the point before.
-    private(set) var shares: [(time: Double, uptime: Double, availability: Double?)] = []
-    private var lastLoad: LoadInterval?
+    private(set) var uptimes: [(time: Double, share: Double)] = []
     /// The last status of each node.
     private var lastStatus: [NodeID: ClusterStatus.Node] = [:]
     /// For each shard, the term whose failover time is known.
@@ -75,18 +74,11 @@ package struct ConsoleHistory: Sendable {
         // Nobody knows the time of a failover that had ended before the first poll.
         noteFailovers(snapshot.status, at: now, isFirst: last == nil)
         noteFaults(snapshot.faults, at: now)
-        if let second = snapshot.load, second != lastLoad {
-            // What the first poll finds may be of a load that has ended long ago.
-            if last != nil, second.maxMs > 0 { latencies.append((now, second)) }
-            lastLoad = second
-        }
         forget(before: now - Self.length)
     }
 
-    mutating func add(uptime: Double, availability: Double?, at time: Double) {
-        shares.removeAll { $0.time < time - Self.length }
-        shares.append((time, uptime, availability))
-    }
+    mutating func add(uptime: Double, at time: Double) { uptimes.append((time, uptime)) }
+    mutating func add(_ second: LoadInterval, at time: Double) { loads.append((time, second)) }
 
     private mutating func count(_ node: ClusterStatus.Node, in slot: inout Slot) {
         guard let accepted = node.accepted else { return }
@@ -124,7 +116,8 @@ package struct ConsoleHistory: Sendable {
 
     private mutating func forget(before time: Double) {
         slots.removeAll { $0.time < time }
-        latencies.removeAll { $0.time < time }
+        loads.removeAll { $0.time < time }
+        uptimes.removeAll { $0.time < time }
         failovers = failovers.filter { $0.key >= time }
         faults.removeAll { fault in fault.end.map { $0 < time } ?? false }
     }

@@ -14,6 +14,7 @@ package struct ConsoleState: Sendable {
     private var snapshot: ClusterSnapshot?
     /// Why the last poll failed; `nil` = it did not.
     private var error: String?
+    private var lastSecond: LoadInterval?
     private var history = ConsoleHistory()
     private var traffic = Traffic()
     private var clearing: ClearingSnapshot?
@@ -29,6 +30,12 @@ package struct ConsoleState: Sendable {
             clearing = nil
         }
         events.compare(snapshot, with: self.snapshot)
+        // What the first poll finds may be of a load that has ended long ago.
+        if let second = snapshot.load, self.snapshot != nil, second != lastSecond {
+            traffic.add(second, at: Double(snapshot.time) / 1e9)
+            history.add(second, at: Double(snapshot.time) / 1e9)
+        }
+        lastSecond = snapshot.load ?? lastSecond
         self.snapshot = snapshot
         error = nil
         history.add(snapshot)
@@ -37,8 +44,8 @@ package struct ConsoleState: Sendable {
     /// - Parameter time: in nanoseconds of the monotonic clock.
     package mutating func update(_ meters: [NodeID: NodeMeters], time: UInt64) {
         traffic.add(meters, gateways: snapshot?.status.gateways ?? [], at: Double(time) / 1e9)
-        if let snapshot, let shares = traffic.lastShares(snapshot.status) {
-            history.add(uptime: shares.uptime, availability: shares.availability, at: Double(time) / 1e9)
+        if let snapshot, let uptime = traffic.lastUptime(snapshot.status) {
+            history.add(uptime: uptime, at: Double(time) / 1e9)
         }
     }
 

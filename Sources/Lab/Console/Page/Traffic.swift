@@ -16,6 +16,8 @@ struct Traffic: Sendable {
     /// The resource use of each node that has responded to both the last poll and an earlier one.
     private var uses: [NodeID: (cores: Double, residentBytes: Double, bytesPerSecond: Double)] = [:]
     private var polls: [Poll] = []
+    /// The seconds that loads have reported. Only a sender knows what was offered.
+    private var offers: [(time: Double, second: LoadInterval)] = []
 
     /// What has happened between two polls.
     private struct Poll {
@@ -45,6 +47,7 @@ struct Traffic: Sendable {
     mutating func add(_ all: [NodeID: NodeMeters], gateways: [ClusterStatus.Gateway], at time: Double) {
         last = last.filter { time - $0.value.time < Self.seconds }
         polls.removeAll { time - $0.time >= Self.seconds }
+        offers.removeAll { time - $0.time >= Self.seconds }
         uses = [:]
         var poll = Poll(time: time, gateways: gateways)
         for (node, now) in all {
@@ -60,52 +63,62 @@ struct Traffic: Sendable {
         polls.append(poll)
     }
 
+    mutating func add(_ second: LoadInterval, at time: Double) { offers.append((time, second)) }
+
     private var counts: [Outcome: Double] { polls.reduce(into: [:]) { $0.merge($1.decisions, uniquingKeysWith: +) } }
 
     /// The uptime is the lower of two shares of the time: in which the shards could decide, and in which a gateway ran.
-    /// The availability counts only the payments that have reached a leader.
     private static func service(in polls: [Poll], _ status: ClusterStatus)
-        -> (uptime: Double, time: Double, https: Double, payments: Availability)?
+        -> (uptime: Double, time: Double, https: Double)?
     {
         let seconds = polls.map(\.seconds).reduce(0, +)
         guard seconds > 0 else { return nil }
         let lost = polls.flatMap { poll in status.shards.map { poll.seconds * (1 - poll.available[$0.id, default: 0]) }
         }
         let time = max(0, 1 - lost.reduce(0, +) / seconds / Double(status.shards.count))
-        let failed = polls.reduce(into: [Availability.Cause: Double]()) { $0.merge($1.failed, uniquingKeysWith: +) }
-        let served = max(polls.flatMap(\.decisions.values).reduce(0, +) - failed[.bankTimeout, default: 0], 0)
-        let payments = Availability(served: UInt64(served), unserved: failed.mapValues { UInt64($0) })
         let https = 1 - polls.filter(\.gateways.areAllDown).map(\.seconds).reduce(0, +) / seconds
-        return (min(time, https), time, https, payments)
+        return (min(time, https), time, https)
     }
 
     /// Between the last two polls, from 0 to 1; `nil` = not known.
-    func lastShares(_ status: ClusterStatus) -> (uptime: Double, availability: Double?)? {
-        Self.service(in: polls.suffix(1), status).map { ($0.uptime, $0.payments.share) }
+    func lastUptime(_ status: ClusterStatus) -> Double? { Self.service(in: polls.suffix(1), status)?.uptime }
+
+    /// Offered against served. Payments in flight count as soon as they wait for a shard that has stopped.
+    private var service: [Markup] {
+        let failed = polls.reduce(into: [Availability.Cause: Double]()) { $0.merge($1.failed, uniquingKeysWith: +) }
+        let load: LoadInterval = LoadInterval(joining: offers.map(\.second), number: 0)
+        let waiting: UInt64 = load.waitingMs == nil ? 0 : UInt64(load.inFlight)
+        let offered: UInt64 = load.served + load.unserved + waiting
+        guard offered > 0 else {
+            let causes: String = Availability(unserved: failed.mapValues { UInt64($0) }).causes.map { "; \($0)" } ?? ""
+            let decided: UInt64 = UInt64(counts.values.reduce(0, +))
+            return ["\(decided.counted("payment")) decided\(causes)", "start a load to measure the availability"]
+        }
+        let share: Double = Double(load.served) / Double(offered)
+        let causes: [String] = [waiting > 0 ? "\(waiting.grouped) waiting" : nil, load.availability.causes].compactMap {
+            $0
+        }
+        let reasons: String = causes.isEmpty ? "" : ": \(causes.joined(separator: ", "))"
+        return [
+            "<span class='\(share < 0.999 ? "bad" : "")'>availability \(share.percentRoundedDown) for the load</span>",
+            "\(load.served.grouped) of \(offered.grouped) offered payments served\(reasons)",
+        ]
     }
 
     func uptime(_ status: ClusterStatus) -> Gauge {
         let name = "Uptime, last 30 s"
-        guard let (share, time, https, payments) = Self.service(in: polls, status) else {
+        guard let (share, time, https) = Self.service(in: polls, status) else {
             return Gauge(name: name, value: "–", mark: nil, facts: [])
         }
         let gateways = status.gateways ?? []
         let isDown = status.health.level == .down || gateways.areAllDown
         let mark: Mark = share < 0.99 || isDown ? .bad : share < 0.999 ? .doubt : .good
-        let causes = payments.causes.map { ": \($0)" } ?? ""
         var facts: [Markup] = ["shards could decide \(time.percentRoundedDown) of the time"]
         if https < 1 { facts.append("a gateway ran \(https.percentRoundedDown) of the time") }
-        if (gateways + polls.flatMap(\.gateways)).allSatisfy(\.isRunning) {
-            if let served = payments.share {
-                let look = served < 0.999 ? "bad" : ""
-                facts.append("<span class='\(look)'>availability \(payments.percent) at the leaders</span>")
-            }
-            facts.append("\(payments.served.grouped) of \(payments.offered.grouped) payments served\(causes)")
-        } else {
+        if !(gateways + polls.flatMap(\.gateways)).allSatisfy(\.isRunning) {
             facts.append("payments over HTTPS may have failed")
-            if !causes.isEmpty { facts.append("not served at the nodes\(causes)") }
         }
-        return Gauge(name: name, value: share.percentRoundedDown, mark: mark, facts: facts)
+        return Gauge(name: name, value: share.percentRoundedDown, mark: mark, facts: facts + service)
     }
 
     var rejections: Markup {

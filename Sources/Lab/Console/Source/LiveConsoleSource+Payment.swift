@@ -24,7 +24,7 @@ extension LiveConsoleSource {
             throw Failure(.notFound, "there is no payment \(named): its sequence belongs to another reference")
         }
         var report = PaymentReport(id, result, to: payment?.creditor, isRepeated: true, in: workspace)
-        report.name = named.description
+        (report.name, report.response) = (named.description, payment?.act)
         guard case .decided(let decision) = result, decision.status != .notFound else { return report.markup() }
         return report.markup(facts: await facts(decision, payment))
     }

@@ -59,11 +59,12 @@ final class MapChangeDriver: FaultDriver {
         record = RunRecord.Fault(
             number: step.number, kind: step.fault.kind, text: text, mechanism: "cluster map", nodes: nodes,
             begin: run.clock.now)
+        let work: @Sendable (Shared) async throws -> Int = { shared in
+            guard let change else { return try await Self.recover(workspace, from: backup, shared) }
+            return try await Self.carryOut(change, workspace, shared)
+        }
         task = Task { [shared] in
-            let moved: Result<Int, any Error> = await Result {
-                guard let change else { return try await Self.recover(workspace, from: backup, shared) }
-                return try await Self.carryOut(change, workspace, shared)
-            }
+            let moved: Result<Int, any Error> = await Result { try await work(shared) }
             shared.state.withLock { $0.end = (Clocks.monotonic(), moved) }
         }
     }

@@ -32,7 +32,7 @@ package struct RunBudget: Sendable {
     static let spare = 32e6
     /// The bytes of a payment in the journal of the load, and in that of the subscribers. The second journal is binary
     /// until the books are closed, and then gets its text in addition.
-    private static let journalLine = 137.0
+    private static let journalLine = 205.0
     private static let notifications = (binary: 70.0, text: 235.0)
     /// The bytes of a payment in a log, if it needs no authorisation.
     private static let transfer = 130.0

@@ -4,10 +4,12 @@ import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanCommandSupport
 import SuanpanConfiguration
+import SuanpanFaults
 import SuanpanFiles
 import SuanpanScenarios
 import SuanpanSupervisor
 import SuanpanVerdicts
+import SuanpanWire
 import SuanpanWorkspace
 
 /// A new cluster with its own supervisor. Its processes end with this process, whatever happens to that.
@@ -37,14 +39,12 @@ package struct OwnCluster: Testbed {
         let shape = scenario.cluster ?? Scenario.Cluster()
         let cpus = cpus ?? shape.cpus
         if let cpus { try CPULimits.check(cpus: cpus) }
-        var plan = try TopologyPlan(
-            nodes: shape.nodes, shards: shape.shards, replicas: shape.replicas, cities: shape.cities,
-            nodesPerMachine: shape.nodesPerMachine ?? 1)
-        if let latency = shape.latency {
-            let cities = Set(plan.nodes.map(\.city)).sorted()
-            plan.distances = cities.flatMap { from in
-                cities.filter { $0 > from }.map { CityDistance(from: from, to: $0, milliseconds: latency) }
-            }
+        var plan: TopologyPlan = try shape.plan()
+        let banks: [Participant] = try scenario.bankTable?.newParticipants() ?? []
+        if let table = scenario.bankTable, plan.pins == nil {
+            var population: Population = .generate(count: participants)
+            population.banks = table.shares
+            plan.pins = SlotMap(shardCount: plan.shards, largest: population.largest).pins
         }
         let needsGateway = scenario.steps.contains(where: \.fault.kind.needsGateways)
         var new = try NewCluster(
@@ -85,6 +85,9 @@ package struct OwnCluster: Testbed {
                 let timeout = Duration.seconds(cpus == nil ? 30 : 120)
                 try await supervisor.up(caps: .ample, timeout: timeout)
                 try await supervisor.awaitHealth(timeout: timeout)
+                if !banks.isEmpty {
+                    _ = try await workspace.admin.shards(behind: workspace.admin.change(banks.map { .participant($0) }))
+                }
                 return OwnCluster(supervisor: supervisor, topology: try workspace.topology(), owner: owner)
             }
         } catch {
@@ -150,5 +153,24 @@ package struct OwnCluster: Testbed {
         guard (try? await workspace.purge()) != nil else { return }
         unlink(mark(workspace))
         rmdir(workspace.root)
+    }
+}
+
+extension BankTable {
+    /// The banks as participants of an `OwnCluster`.
+    ///
+    /// - Throws: an error if a bank has the id of another kind of participant there.
+    package func newParticipants() throws(Failure) -> [Participant] {
+        let others: [ParticipantID] = Population.generate(count: OwnCluster.participants).certified + GatewayLoad.banks
+        if let taken = banks.first(where: { others.contains($0.id) || (3_001...3_006).contains($0.id.rawValue) }) {
+            throw .configuration(
+                "\(name): a new cluster needs the id \(taken.id) for a participant of its own: give the banks other ids "
+                    + "than 1 to 16, 3000 to 3006, and 4001 to 4003")
+        }
+        return banks.map {
+            Participant(
+                id: $0.id, kind: .bank, currency: Population.currency, netDebitCap: Limits.maximumNetDebitCap,
+                responseTimeout: $0.responseTimeout ?? Participant.defaultResponseTimeout)
+        }
     }
 }

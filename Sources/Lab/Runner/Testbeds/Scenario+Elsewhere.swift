@@ -54,7 +54,8 @@ extension Scenario {
         if cluster == nil, windows != nil { return "'windows' would change the schedule permanently" }
         let keys = [
             ("latency", cluster?.latency != nil), ("cpus", cluster?.cpus != nil), ("program", cluster?.program != nil),
-            ("stored", load.stored != nil),
+            ("stored", load.stored != nil), ("topology", cluster?.topology != nil),
+            ("leaders", cluster?.leaders != nil),
         ]
         return keys.first(where: \.1).map { "'\($0.0)' applies only to a new cluster" }
     }

@@ -1,6 +1,7 @@
 import ServiceLifecycle
 import SuanpanClearingModel
 import SuanpanCommandSupport
+import SuanpanFaults
 import SuanpanFiles
 import SuanpanScenarios
 import SuanpanVerdicts
@@ -47,7 +48,8 @@ final class GeneratedLoad: MainLoad, Sendable {
             return nil
         }
         let plan = scenario.load.plan(isOpen: experiment.heals && (!scenario.steps.isEmpty || scenario.traps != nil))
-        var configuration = try await experiment.testbed.workspace.loadConfiguration(plan: plan, asBureau: true)
+        var configuration = try await experiment.testbed.workspace.loadConfiguration(
+            plan: plan, asBureau: true, banks: scenario.bankTable)
         try scenario.load.configure(&configuration)
         configuration.journalPath = experiment.journal
         configuration.apart = scenario.failingBanks.first
@@ -160,6 +162,10 @@ extension Scenario.Load {
         load.requestsPerConnection = perConnection
         load.requestsPerShard = perShard
         load.seed = seed
+        load.clock = clock
+        let cities: [String] = load.topology.nodes.map(\.city)
+        load.city = try cities.city(named: city)
+        for bank in load.banks?.banks ?? [] { _ = try cities.city(named: bank.city) }
         try load.setLargestDebtor(largestDebtor)
     }
 }

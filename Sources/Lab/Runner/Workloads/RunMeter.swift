@@ -1,7 +1,11 @@
 import SuanpanAdmin
 import SuanpanClearingModel
+import SuanpanCommandSupport
+import SuanpanFiles
 import SuanpanSupervisor
+import SuanpanText
 import SuanpanVerdicts
+import SuanpanWire
 
 /// Measures what the processes of a testbed, this process and the whole machine use.
 final class RunMeter: Workload {
@@ -11,15 +15,36 @@ final class RunMeter: Workload {
     private var own = ProcessUse()
     private var host = HostReading()
     private var throttledSeconds = 0.0
+    private let limits: ResourceLimits = ResourceLimits()
+    private var samples: [MachineSample] = []
+    /// The readings of the last sample.
+    private var lastHost: HostReading = HostReading()
+    private var lastSyncs: [NodeID: LatencyHistogram] = [:]
 
     init(_ testbed: any Testbed) { self.testbed = testbed }
 
     func begin(_: RunRecord, _ clock: any RunClock) async throws {
         own = .own
         host = HostReading()
+        lastHost = host
         await read(try testbed.children())
         for position in readings.indices { readings[position].first = readings[position].last }
         throttledSeconds = try await throttledSoFar()
+    }
+
+    func sample(_ status: ClusterStatus, at time: Double) {
+        var syncs: LatencyHistogram = LatencyHistogram(limits: [], counts: [])
+        for node in status.nodes {
+            guard let now = node.speed?.syncs, let earlier = lastSyncs.updateValue(now, forKey: node.id) else {
+                continue
+            }
+            syncs.add(now, since: earlier)
+        }
+        let reading: HostReading = HostReading(limits: limits)
+        samples.append(
+            MachineSample(
+                end: time.rounded(places: 3), longestSyncMs: syncs.quantile(1), host: reading.time(since: lastHost)))
+        lastHost = reading
     }
 
     func save(_ nodes: [NodeID], _ status: ClusterStatus) async {
@@ -59,7 +84,7 @@ final class RunMeter: Workload {
         var used = ["load": ProcessUse.own - own]
         await read(try testbed.children())
         for one in readings { used[one.name] = (used[one.name] ?? ProcessUse()) + (one.last - one.first) }
-        record.processes = used
+        (record.processes, record.machines) = (used, samples)
         // A node that has left takes its part with it.
         record.throttledSeconds = max(0, try await throttledSoFar() - throttledSeconds)
     }

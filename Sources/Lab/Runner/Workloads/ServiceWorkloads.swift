@@ -1,6 +1,7 @@
 import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClient
+import SuanpanFaults
 import SuanpanFiles
 import SuanpanScenarios
 import SuanpanSupervisor
@@ -9,20 +10,23 @@ import SuanpanWorkspace
 
 /// The simulated banks. They have processes of their own, so that their CPU time stands apart, and they can fail.
 final class SimulatedBanks: Workload {
-    private let banks: Scenario.Banks
-    private let failing: [String]
+    private let scenario: Scenario
     private let testbed: any Testbed
     private var started: [String] = []
+    /// The banks of a cluster that outlives the run, if the scenario's have taken their place.
+    private var earlier: Child?
 
-    /// - Parameter failing: the banks that the scenario fails one by one.
-    init(_ banks: Scenario.Banks, failing: [ParticipantID], on testbed: any Testbed) {
-        (self.banks, self.failing, self.testbed) = (banks, failing.map(\.description), testbed)
-    }
+    init(of scenario: Scenario, on testbed: any Testbed) { (self.scenario, self.testbed) = (scenario, testbed) }
 
     func start() async throws {
         let hasBanks: Bool = try testbed.workspace.state().hasBanks && !testbed.isRemote
-        guard testbed.isDisposable || !hasBanks else { return }
-        let options: [String] = banks == .instant ? ["--latency", "0", "--decline", "0", "--bookings"] : []
+        var options: [String] = try testbed.workspace.bankOptions(table: scenario.bankTable, city: scenario.load.city)
+        guard testbed.isDisposable || !hasBanks else {
+            if !options.isEmpty { earlier = try await testbed.supervisor.replaceBanks(options) }
+            return
+        }
+        if scenario.banks == .instant { options += ["--latency", "0", "--decline", "0", "--bookings"] }
+        let failing: [String] = scenario.failingBanks.map(\.description)
         let others: [String] = options + (failing.isEmpty ? [] : ["--except", failing.joined(separator: ",")])
         // The cluster's own banks are the usual ones. Others take their place.
         let children: [Child] =
@@ -35,7 +39,36 @@ final class SimulatedBanks: Workload {
     }
 
     /// If this fails, the supervisor has ended, and its children with it.
-    func stop() async { for name in started { try? await testbed.supervisor.stop(name) } }
+    func stop() async {
+        for name in started { try? await testbed.supervisor.stop(name) }
+        if let earlier { try? await testbed.supervisor.restoreBanks(earlier) }
+    }
+}
+
+extension Workspace {
+    /// The options with which simulated banks follow a table, or stand in a city.
+    package func bankOptions(table: BankTable?, city: String?) throws -> [String] {
+        let place: [String] = city.map { ["--city=\($0)"] } ?? []
+        guard let table else { return place }
+        let file: String = "\(logDirectory)/banks.csv"
+        try FileStore.makeDirectory(logDirectory, mode: 0o700, in: root)
+        try FileStore.replace(file, with: table.csv)
+        return place + ["--banks", file]
+    }
+}
+
+extension SupervisorClient {
+    /// Starts the simulated banks with these options. Returns those that ran before; `nil` = none did.
+    package func replaceBanks(_ options: [String]) async throws -> Child? {
+        let earlier: Child? = try await children().first { $0.isRunning && $0.name == Child.banks().name }?.child
+        try await start(.banks(options))
+        return earlier
+    }
+
+    /// This has a task of its own, because the caller's may be cancelled.
+    package func restoreBanks(_ earlier: Child?) async throws {
+        try await Task { if let earlier { try await start(earlier) } else { try await stop(Child.banks().name) } }.value
+    }
 }
 
 /// A schedule of windows, and the process that settles them.

@@ -12,18 +12,20 @@ final class Subscribers: Workload {
     private let wanted: Scenario.Subscribers
     private let testbed: any Testbed
     private let bookkeeper: Bookkeeper?
+    /// Those of the scenario's table.
+    private let banks: [ParticipantID]
     private let feeds: FeedMeter = FeedMeter()
     private var client: SuanpanClient?
     private var streams: [EventStream.AsyncIterator] = []
 
-    init(_ wanted: Scenario.Subscribers, on testbed: any Testbed, bookkeeper: Bookkeeper?) {
-        (self.wanted, self.testbed, self.bookkeeper) = (wanted, testbed, bookkeeper)
+    init(_ wanted: Scenario.Subscribers, banks: [ParticipantID], on testbed: any Testbed, bookkeeper: Bookkeeper?) {
+        (self.wanted, self.banks, self.testbed, self.bookkeeper) = (wanted, banks, testbed, bookkeeper)
     }
 
     func start() async throws {
         switch wanted {
         case .bureaus(let count):
-            let bureaus = try testbed.bureaus(count)
+            let bureaus = try testbed.bureaus(count, with: banks)
             let client = try SuanpanClient(topology: try testbed.workspace.topology(), identities: bureaus)
             self.client = client
             let start: FeedCursor = bookkeeper == nil ? .now(of: testbed.topology) : .start(of: testbed.topology)
@@ -56,9 +58,9 @@ final class Subscribers: Workload {
 
 extension Testbed {
     /// The certificates of so many service bureaus. Each one names its part of all participants, large and small ones.
-    fileprivate func bureaus(_ count: Int) throws -> [ClientIdentity] {
+    fileprivate func bureaus(_ count: Int, with banks: [ParticipantID]) throws -> [ClientIdentity] {
         let generated = Population.generate(count: OwnCluster.participants).participants.map(\.id)
-        let all = GatewayParticipants(workspace).now.union(generated).sorted()
+        let all = GatewayParticipants(workspace).now.union(generated + banks).sorted()
         return try (0..<count).map { first in
             try Access.bureau(for: stride(from: first, to: all.count, by: count).map { all[$0] }, workspace)
         }

@@ -1,5 +1,6 @@
 import SuanpanAdmin
 import SuanpanClearingModel
+import SuanpanFaults
 import SuanpanScenarios
 import SuanpanVerdicts
 
@@ -15,6 +16,8 @@ package protocol Workload: AnyObject {
 
     func start() async throws
     func begin(_ record: RunRecord, _ clock: any RunClock) async throws
+    /// Called once a second, with the newest status.
+    func sample(_ status: ClusterStatus, at time: Double)
     /// Reads the state of nodes that have just joined, or whose processes may end now.
     func save(_ nodes: [NodeID], _ status: ClusterStatus) async
     func end(_ record: inout RunRecord) async throws
@@ -41,6 +44,7 @@ extension Workload {
     package var isSteady: Bool { true }
     package func start() async throws {}
     package func begin(_: RunRecord, _ clock: any RunClock) async throws {}
+    package func sample(_ status: ClusterStatus, at time: Double) {}
     package func save(_ nodes: [NodeID], _ status: ClusterStatus) async {}
     package func end(_ record: inout RunRecord) async throws {}
     package func check(_ record: inout RunRecord, _ checks: Checks) async throws {}
@@ -68,12 +72,14 @@ package struct Workloads {
         self.bookkeeper = bookkeeper
         let parts: [(any Workload)?] = [
             RunMeter(testbed), scenario.hasBackup ? RunBackup(testbed.workspace) : nil,
-            scenario.banks.map { SimulatedBanks($0, failing: scenario.failingBanks, on: testbed) }, settlement,
+            scenario.banks.map { _ in SimulatedBanks(of: scenario, on: testbed) }, settlement,
             LogReader(testbed),
             // The program's new participants make the gateways connect anew, which must not disturb their load.
             program, https,
             // The bureaus must know the banks of the gateways too.
-            scenario.subscribers.map { Subscribers($0, on: testbed, bookkeeper: bookkeeper) },
+            scenario.subscribers.map {
+                Subscribers($0, banks: scenario.bankTable?.banks.map(\.id) ?? [], on: testbed, bookkeeper: bookkeeper)
+            },
             scenario.load.stored.map { StoredPayments(count: $0, in: testbed.workspace) }, bookkeeper,
         ]
         (all, pacer) = (parts.compactMap { $0 }, program)

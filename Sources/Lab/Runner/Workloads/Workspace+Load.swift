@@ -3,6 +3,7 @@ import SuanpanClearingModel
 import SuanpanClient
 import SuanpanCommandSupport
 import SuanpanFX
+import SuanpanFaults
 import SuanpanFiles
 import SuanpanText
 import SuanpanWorkload
@@ -12,7 +13,9 @@ import Synchronization
 /// What a load and an audit need to know about a cluster.
 extension Workspace {
     /// - Parameter asBureau: whether the load has one certificate for all institutions, if it can be issued here.
-    package func loadConfiguration(plan: LoadPlan, asBureau: Bool = false) async throws -> LoadConfiguration {
+    package func loadConfiguration(plan: LoadPlan, asBureau: Bool = false, banks: BankTable? = nil) async throws
+        -> LoadConfiguration
+    {
         let state = try state()
         try admin.requireRunning()
         let client = try admin.asRegulator()
@@ -24,6 +27,12 @@ extension Workspace {
         population.participants.removeAll { atGateway.contains($0.id) }
         population.instructing.removeAll { atGateway.contains($0.participant) }
         population.banks.removeAll { atGateway.contains($0.participant) }
+        var table: BankTable? = banks
+        if let banks {
+            let known: [Participant] = try await client.allParticipants().filter { !atGateway.contains($0.id) }
+            try table?.takeTimeouts(of: known)
+            (population.banks, population.participants) = (banks.shares, known)
+        }
         guard !population.instructing.isEmpty, !population.banks.isEmpty else {
             throw Failure(
                 .experiment, "no participants for a load: it needs a bank and an institution without a gateway")
@@ -35,7 +44,10 @@ extension Workspace {
                 ? Access.bureaus(for: certificates.participants.filter { !atGateway.contains($0) }, self)
                 : Access.identities(institutions, self),
             population: population, plan: plan)
+        configuration.banks = table
         configuration.firstDay = try await client.payableDay(of: ShardID(1))
+        let floorLimits: [UInt64] = population.permissions.map(\.floorLimit).filter { $0 > 0 }
+        configuration.largestDebit = state.hasBanks ? Population.smallAmount : floorLimits.min() ?? .max
         let running = try supervision()?.children.filter(\.isRunning) ?? []
         configuration.processes = running.filter { $0.node != nil || $0.name.hasPrefix("bank") }.map(\.pid)
         configuration.second = { [loadFile] second in
@@ -130,6 +142,25 @@ extension Workspace {
             Auditor.run(
                 backup: backup, states: states, journal: journal, notifications: notifications, scope: scope,
                 isCancelled: isCancelled, progress: progress)
+        }
+    }
+}
+
+extension BankTable {
+    /// Takes each bank's timeout from the directory. Throws an error if the table contradicts that.
+    fileprivate mutating func takeTimeouts(of participants: [Participant]) throws(Failure) {
+        let known: [ParticipantID: Participant] = Dictionary(participants.map { ($0.id, $0) }) { first, _ in first }
+        for (position, bank) in banks.enumerated() {
+            let remedy: String = "'suanpan participants import' takes the same file"
+            guard let listed = known[bank.id], listed.kind == .bank, listed.status == .active else {
+                throw .configuration("\(name): the cluster has no active bank \(bank.id) without a gateway: \(remedy)")
+            }
+            guard bank.responseTimeout ?? listed.responseTimeout == listed.responseTimeout else {
+                let timeout: Int = Int(listed.responseTimeout) * 100
+                throw .configuration(
+                    "\(name): in the cluster, bank \(bank.id) has a timeout of \(timeout) ms: \(remedy)")
+            }
+            banks[position].responseTimeout = listed.responseTimeout
         }
     }
 }

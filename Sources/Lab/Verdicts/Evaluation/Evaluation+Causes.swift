@@ -9,15 +9,19 @@ extension Evaluation {
         let fault: RunRecord.Fault
         let time: Double
         let isEnd: Bool
+        /// From this time on, the fault explains nothing in the event's shard.
+        let settled: Double
     }
 
     /// An outage, and the faults around it.
     struct Stop: Sendable {
         let outage: Outage
-        /// The outage is in the row of this event's fault. `nil` = no fault had touched the shard.
+        /// The outage is in the row of this event's fault. `nil` = no fault affected the shard then.
         let event: Event?
         /// The other faults that overlap the outage. Any of them may be its cause too.
         let others: [RunRecord.Fault]
+        /// For an outage without an `event` after the shard's first fault: all faults that touch the shard.
+        let unrelated: [RunRecord.Fault]
 
         /// Says when the outage began, unless it began with its fault, and which other faults overlap it.
         var circumstances: [String] {
@@ -33,7 +37,7 @@ extension Evaluation {
     /// A shard has lost its leader. A planned transfer of leadership is no failover.
     struct Failover: Sendable {
         let shard: ShardID
-        /// The failover is in the row of this event's fault. `nil` = no fault had touched the shard.
+        /// The failover is in the row of this event's fault. `nil` = no fault affected the shard then.
         let event: Event?
         /// From the fault until the payers got the first decision of a successor. Infinity = they got none, and
         /// `nil` = the load has had no payment for this shard, has paused or stood still meanwhile, or was cut off.
@@ -54,10 +58,14 @@ extension Evaluation {
             injected = run.faults.filter { $0.failure == nil }
             let terms = Dictionary(grouping: run.leaderships ?? [], by: \.shard)
             for shard in Set(run.outages.map(\.shard)).union(terms.keys) {
-                let touching = injected.filter { $0.touches(shard, terms[shard] ?? []) }
-                let begins = touching.map { Event(fault: $0, time: $0.begin, isEnd: false) }
-                let ends = touching.compactMap { fault in fault.end.map { Event(fault: fault, time: $0, isEnd: true) } }
-                events[shard] = (ends + begins).sorted { $0.time < $1.time }
+                let own: [Leadership] = terms[shard] ?? []
+                let all: [Event] = injected.filter { $0.touches(shard, own) }.flatMap { fault -> [Event] in
+                    let settled: Double = fault.settled(in: shard, own)
+                    let begin = Event(fault: fault, time: fault.begin, isEnd: false, settled: settled)
+                    return [begin]
+                        + (fault.end.map { [Event(fault: fault, time: $0, isEnd: true, settled: settled)] } ?? [])
+                }
+                events[shard] = (all.filter(\.isEnd) + all.filter { !$0.isEnd }).sorted { $0.time < $1.time }
             }
         }
 
@@ -67,17 +75,21 @@ extension Evaluation {
                 let event = event(
                     in: outage.shard, before: outage.begin, orUntil: min(outage.begin + usualWait, outage.end))
                 let others = injected.filter { $0.number != event?.fault.number && $0.overlaps(outage) }
-                return Stop(outage: outage, event: event, others: others)
+                let all: [Event] = event == nil ? events[outage.shard] ?? [] : []
+                let isAfterFault: Bool = all.first?.time ?? .infinity < outage.begin
+                return Stop(
+                    outage: outage, event: event, others: others,
+                    unrelated: isAfterFault ? all.filter { !$0.isEnd }.map(\.fault) : [])
             }
         }
 
-        /// The latest event before a time. But a shard may be in one of its usual waits when a fault hits it. So an
-        /// event shortly after that time counts too, if it is the nearer one.
+        /// The latest event before a time whose fault has not settled. But a shard may be in one of its usual waits when
+        /// a fault hits it. So an event shortly after that time counts too, if it is the nearer one.
         private func event(in shard: ShardID, before time: Double, orUntil limit: Double) -> Event? {
             let events = events[shard] ?? []
             // A long run has thousands of outages, and of events.
             let next: Int = events.partitionPoint { $0.time <= time }
-            let earlier = events[..<next].last
+            let earlier = events[..<next].last { time < $0.settled }
             guard let later = events[next...].first, later.time < limit else { return earlier }
             return later.time - time < time - (earlier?.time ?? -.infinity) ? later : earlier
         }
@@ -142,6 +154,22 @@ extension RunRecord.Fault {
         let first = terms.lastIndex { $0.firstSeen <= begin } ?? 0
         let during = terms[first...].prefix { $0.firstSeen <= max(caughtUp ?? .infinity, terms[first].firstSeen) }
         return terms.isEmpty || during.contains { $0.replicas.contains(where: nodes.contains) }
+    }
+
+    /// When the fault had ended, its nodes had caught up, and the shard's leader had returned.
+    fileprivate func settled(in shard: ShardID, _ terms: [Leadership]) -> Double {
+        guard let caughtUp else { return .infinity }
+        // A bank must respond to a probe before it is online again. Any other effect takes only a moment to fade.
+        if kind == .bank || shard == .https { return caughtUp + 3 }
+        let moment: Double = 0.5
+        let first: Int = terms.partitionPoint { $0.firstSeen <= begin }
+        let next: Int = terms.partitionPoint { $0.firstSeen <= caughtUp + moment }
+        guard first > 0, case let leader = terms[first - 1].leader, terms[next - 1].leader != leader else {
+            return caughtUp + moment
+        }
+        // The leader returns after its probation, unless it was itself only standing in for another node.
+        let latest: Double = caughtUp + 1.5 * Limits.probation.milliseconds / 1_000
+        return min(terms[next...].first { $0.leader == leader }?.firstSeen ?? latest, latest) + moment
     }
 }
 

@@ -8,8 +8,13 @@ extension Evaluation {
         private(set) var faults: [Int]
         /// One line. If it concerns faults, it continues `fault 5 …`.
         let text: String
+        /// What is wrong, without figures. Two runs fail in the same way if they have the same topic.
+        let topic: String
 
-        init(_ verdict: Verdict, _ text: String, fault: Int? = nil) {
+        /// - Parameter topic: by default, the words of the text before its first colon.
+        init(_ verdict: Verdict, _ text: String, fault: Int? = nil, topic: String? = nil) {
+            let words = text.prefix { $0 != ":" }.split(separator: " ").filter { !$0.contains(where: \.isNumber) }
+            self.topic = topic ?? words.joined(separator: " ")
             self.verdict = verdict
             self.text = text.split(whereSeparator: \.isNewline).joined(separator: " ")
             faults = fault.map { [$0] } ?? []

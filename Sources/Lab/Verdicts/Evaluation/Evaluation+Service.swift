@@ -1,4 +1,5 @@
 import SuanpanClearingModel
+import SuanpanFaults
 import SuanpanScenarios
 import SuanpanText
 import SuanpanWorkload
@@ -49,7 +50,7 @@ extension Evaluation {
             let earlier = stops.filter { $0.outage.begin < end }.map { stop in
                 var outage = stop.outage
                 if outage.end > end { (outage.end, outage.isOver) = (end, true) }
-                return Stop(outage: outage, event: stop.event, others: stop.others)
+                return Stop(outage: outage, event: stop.event, others: stop.others, unrelated: stop.unrelated)
             }
             return Service(run: run, rows: rows, stops: earlier, steady: steady)
         }
@@ -106,7 +107,10 @@ extension Evaluation {
             let measured = expected == nil ? load.unexcused.availability : whole
             if isLow(measured) {
                 let figure = "availability \(measured.text)\(expected == nil ? load.unexcusedSuffix : load.suffix)"
-                return [Finding(.failed, "\(figure); the limit is \((percent / 100).percentRoundedDown)")]
+                return [
+                    Finding(
+                        .failed, "\(figure); the limit is \((percent / 100).percentRoundedDown)", topic: "availability")
+                ]
             }
             guard isLow(whole), !load.excuse.isEmpty else { return [] }
             let rest = measured.offered == 0 ? "" : "; at other times it was \(measured.percent)"
@@ -115,10 +119,11 @@ extension Evaluation {
 
         private func highLatency(of load: RunRecord.MeasuredLoad) -> [Finding] {
             let expected = run.scenario.longestP99
-            let seconds = (expected == nil ? load.unexcused : load.whole).p99Ms / 1_000
-            guard let limit = expected ?? usualTime(Self.p99), seconds > limit else { return [] }
-            let figure = "p99 \(Fixed(seconds)) s\(expected == nil ? load.unexcusedSuffix : load.suffix)"
-            return [Finding(.failed, "\(figure); the limit is \(Fixed(limit)) s")]
+            let p99: Double = expected == nil ? load.unexcused.p99Ms : load.p99OfWorkingBanksMs
+            guard let limit = expected ?? usualTime(Self.p99), p99 / 1_000 > limit else { return [] }
+            let part: String = expected == nil ? RunRecord.p99WithoutExclusions : "p99 without the failed banks"
+            let figure = "\(p99 == load.whole.p99Ms ? "p99" : part) \(Fixed(p99 / 1_000)) s\(load.suffix)"
+            return [Finding(.failed, "\(figure); the limit is \(Fixed(limit)) s", topic: "p99")]
         }
 
         /// The usual limit is so long that it holds on a slow machine too. One shard without a quorum excuses all,
@@ -134,7 +139,7 @@ extension Evaluation {
                 else { return nil }
                 let what = kind == .credits ? "credits from shard \(shard) waited" : "shard \(shard) closed no window"
                 let figure = "\(what) for \(Fixed(seconds, 1)) s\(expected == nil ? quorumNote : "")"
-                return Finding(.failed, "\(figure); the limit is \(Fixed(limit, 1)) s")
+                return Finding(.failed, "\(figure); the limit is \(Fixed(limit, 1)) s", topic: "credits")
             }
         }
 
@@ -144,7 +149,9 @@ extension Evaluation {
         }
 
         /// An outage is judged by the written limit of its row, or else by the strictest one of the faults that overlap
-        /// it, or else by the usual one. Returns `nil` if there is nothing to say about it.
+        /// it, or else by the usual one. After the faults are over, their strictest limit still holds.
+        ///
+        /// Returns `nil` if there is nothing to say about it.
         private func judge(_ stop: Stop) -> (verdict: Verdict, text: String)? {
             func limit(_ fault: RunRecord.Fault) -> (seconds: Double, fault: RunRecord.Fault)? {
                 written(for: fault)?.outage.map { ($0, fault) }
@@ -156,7 +163,8 @@ extension Evaluation {
             let usual = usualTime(Self.outage) ?? .infinity
             let missesUsual = outage.seconds > usual && unexcusedSeconds(outage) > usual
             let own = stop.event.flatMap { limit($0.fault) }
-            guard let limit = own ?? stop.others.compactMap(limit).min(by: { $0.seconds < $1.seconds }) else {
+            let others = (stop.others + stop.unrelated).compactMap(limit)
+            guard let limit = own ?? others.min(by: { $0.seconds < $1.seconds }) else {
                 guard missesUsual else { return nil }
                 let note = outage.shard == .https ? " without excuse" : quorumNote
                 return (.failed, text("for \(Fixed(unexcusedSeconds(outage))) s\(note)", usual))
@@ -190,9 +198,9 @@ extension Evaluation {
                         let cause =
                             run.foreignFaults != nil
                             ? "without a fault of the scenario"
-                            : stop.others.isEmpty ? "without any fault" : "untouched by any fault"
+                            : stop.others.isEmpty ? "without a fault" : "untouched by any fault"
                         let what = number == nil ? "\(cause), \(name) stopped" : "stopped \(name)"
-                        return Finding(verdict, "\(what) \(text)", fault: number)
+                        return Finding(verdict, "\(what) \(text)", fault: number, topic: "outage")
                     }
                 }
             }
@@ -210,7 +218,8 @@ extension Evaluation {
             ]
             return costs.filter { $0.1 > limit }.map { what, seconds in
                 let time = seconds.isFinite ? "for \(Fixed(seconds)) s" : "until the load ended"
-                return Finding(.failed, "\(what) \(time); the limit is \(Fixed(limit)) s", fault: row.number)
+                return Finding(
+                    .failed, "\(what) \(time); the limit is \(Fixed(limit)) s", fault: row.number, topic: "recovery")
             }
         }
 
@@ -279,9 +288,11 @@ extension RunRecord {
         guard !isBaselineOverloaded, whole.offered > 0 else { return nil }
         if whole.unserved * 100 > whole.offered { return "\(whole.unserved.counted("payment")) not served" }
         // A pause fills the queues for a moment. Only too much load keeps them from emptying. Banks take 0.1 s or so,
-        // and an authorised payment crosses the distance between cities four times.
+        // and an authorised payment crosses the distance between cities four times, or eight with far payers and banks.
         let backlog = baseline.suffix(10).map(\.inFlight).min() ?? 0
-        let usualSeconds = 0.3 + 4 * Double(scenario.cluster?.latency ?? 0) / 1_000
+        let crossings: Double = scenario.load.city == nil && scenario.bankTable == nil ? 4 : 8
+        let distance: Double = Double(layout?.farthest ?? scenario.cluster?.latency ?? 0)
+        let usualSeconds = 0.3 + (crossings * distance + 2 * (scenario.bankTable?.mean(\.p50Ms) ?? 0)) / 1_000
         if Double(backlog) > 10 + usualSeconds * baselineRate {
             return "\(backlog.counted("payment")) waiting"
         }

@@ -1,5 +1,7 @@
 import SuanpanClearingModel
+import SuanpanFaults
 import SuanpanReports
+import SuanpanScenarios
 import SuanpanText
 import SuanpanWorkload
 import SuanpanWorkspace
@@ -58,13 +60,17 @@ extension Evaluation {
                 [$0 == 0 ? fact[0] : "", $1]
             }
         }
-        let heading = Self.lines(title, width: 79).joined(separator: "\n") + "\n"
-        let tables = [heading, trapTable, faultTable, overlap.map { "\($0)\n" }, run.load.steps?.text]
+        let paragraphs: [String] = [title] + exclusions.map { "\($0.sentence)." }
+        let heading = paragraphs.flatMap { Self.lines($0, width: 79) }.joined(separator: "\n") + "\n"
+        let tables = [
+            heading, trapTable, faultTable, overlap.map { "\($0)\n" }, run.load.steps?.text, run.load.banks?.text,
+            slowestTable,
+        ]
         return (tables + [Table(rows: facts).text]).compactMap { $0 }.joined(separator: "\n").wrapped(columns: 80)
     }
 
     /// What was tested.
-    var title: String {
+    package var title: String {
         let first = run.nodes.filter { $0.joined == nil }
         let last = run.nodes.filter { $0.left == nil }
         let cities = Set(last.map(\.city)).count
@@ -74,7 +80,13 @@ extension Evaluation {
         if let seed = run.seed, !run.name.hasPrefix("seed-\(seed)-") { parts.append("seed \(seed)") }
         let before = first.count == last.count ? "" : "\(first.count) to "
         parts.append("\(before)\(last.count.counted("node"))\(spread), \(run.shards.counted("shard"))")
+        if let layout = run.layout?.text { parts.append(layout) }
         parts.append(run.scenario.load.isIdle ? "\(seconds) s" : "\(run.rate.summary) for \(seconds) s")
+        if let clock = run.scenario.load.clock {
+            parts.append(
+                "\(clock.text(at: 0)) to \(clock.text(at: run.load.seconds)), at \(clock.faster.plain) times the speed")
+        }
+        if let city = run.scenario.load.city { parts.append("payers in \(city)") }
         if let share = run.scenario.load.largestDebtor { parts.append("largest debtor \(share.percent)") }
         return parts.joined(separator: " · ")
     }
@@ -85,19 +97,20 @@ extension Evaluation {
     }
 
     private func latency(of load: RunRecord.MeasuredLoad) -> String {
-        if load.isHTTPS { return "p99 \(Readable.milliseconds(load.whole.p99Ms))" }
-        let times = [run.load.p50Ms, run.load.p99Ms, run.load.p99WaitMs].map(Readable.milliseconds)
-        let unknown = run.load.p99WaitMs > run.load.p99Ms && run.load.unknown > 0
-        return "p50 \(times[0]), p99 \(times[1])" + (unknown ? ", or \(times[2]) with those without an outcome" : "")
+        let (whole, rest) = (Readable.milliseconds(load.whole.p99Ms), Readable.milliseconds(load.unexcused.p99Ms))
+        let median: String = load.isHTTPS ? "" : "p50 \(Readable.milliseconds(run.load.p50Ms)), "
+        let isSame: Bool = rest == whole || load.unexcused.p99Ms == 0
+        return "\(median)p99 \(whole)" + (isSame ? "" : ", \(RunRecord.p99WithoutExclusions) \(rest)")
     }
 
     /// The longest delays of credits and of a window's closing; `nil` = not measured.
     var payees: String? {
         guard run.payeeWaits != nil else { return nil }
-        func longest(_ kind: PayeeWaits.Kind) -> String {
-            run.longestWait(for: kind).map { "\(Fixed($0.seconds, 1)) s" } ?? "none seen"
+        func longest(_ kind: PayeeWaits.Kind, _ name: String) -> String {
+            run.longestWait(for: kind).map { "longest delay of \(name) \(Fixed($0.seconds, 1)) s" }
+                ?? "no delay of \(name) seen"
         }
-        return "longest delay of credits \(longest(.credits)), of a window \(longest(.window))"
+        return "\(longest(.credits, "credits")), \(longest(.window, "a window"))"
     }
 
     /// The failover times of the whole run, and how exact they are.
@@ -124,6 +137,7 @@ extension Evaluation {
             let cause = stop.event.map { "after fault \($0.fault.number)" } ?? "without a fault"
             let length = (outage.isOver ? "" : "over ") + Readable.milliseconds(outage.seconds * 1_000)
             return "\(length) \(cause): \(outage.shard.outageName), from \(Readable.seconds(outage.begin))"
+                + (run.scenario.load.clock.map { " (\($0.text(at: outage.begin)))" } ?? "")
         }
     }
 
@@ -175,12 +189,18 @@ extension Evaluation {
 
     /// Says for which faults the same late payments count. `nil` = for none.
     var overlap: String? {
-        let faults = rows.filter { row in
-            rows.contains { $0.number != row.number && !$0.lateTenths.isDisjoint(with: row.lateTenths) }
+        var groups: [(numbers: [Int], tenths: Set<Int>)] = []
+        for row in rows where !row.lateTenths.isEmpty {
+            let joined = groups.filter { !$0.tenths.isDisjoint(with: row.lateTenths) }
+            groups.removeAll { !$0.tenths.isDisjoint(with: row.lateTenths) }
+            groups.append((joined.flatMap(\.numbers) + [row.number], row.lateTenths.union(joined.flatMap(\.tenths))))
         }
-        guard !faults.isEmpty else { return nil }
-        let numbers = faults.map(\.number).ranges.joined(separator: ", ")
-        return "Faults \(numbers) overlap: late payments of that time count for each of them."
+        let lists: [String] = groups.map { $0.numbers.sorted() }.filter { $0.count > 1 }.sorted { $0[0] < $1[0] }.map {
+            $0.count == 2 ? "\($0[0]) and \($0[1])" : $0.ranges.joined(separator: ", ")
+        }
+        guard !lists.isEmpty else { return nil }
+        let others: String = lists.count == 1 ? "" : ", as do \(lists.dropFirst().joined(separator: "; "))"
+        return "Faults \(lists[0]) overlap\(others): late payments of that time count for each of them."
     }
 
     /// The command that runs the same again, but without the faults that tested nothing, and at a rate that the

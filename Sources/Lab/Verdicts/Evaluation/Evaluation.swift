@@ -54,6 +54,13 @@ package struct Evaluation: Sendable {
     var findings: [Finding] { Finding.merged(safetyFindings + serviceFindings + (ofProgram?.findings ?? [])) }
     /// Why the run is not valid, the worst first, and remarks. Each is one line.
     package var reasons: [String] { findings.map(\.sentence) }
+    /// The topics of the findings that fail the run, the worst first.
+    package var failures: [String] { findings.filter { $0.verdict == .failed }.map(\.topic) }
+    /// The faults that those findings name, and those that overlap the outage which has missed its limit most.
+    package var suspects: Set<Int> {
+        let overlapping: [Int] = run.faults.filter { worstOutage.map($0.overlaps) == true }.map(\.number)
+        return Set(findings.filter { $0.verdict == .failed }.flatMap(\.faults) + overlapping)
+    }
     /// The longest outage of any shard, or of HTTPS, during the run, whether or not it belongs to a fault.
     package var longestOutage: Outage? { run.outages.max { $0.seconds < $1.seconds } }
 }
@@ -82,7 +89,11 @@ extension Evaluation {
         /// The share of the offered payments that were served, from 0 to 1. Of two loads, the worse one counts.
         let availability: Double?
         let unserved: [Availability.Cause: UInt64]
-        let p99Ms, longestOutageMs: Double
+        let p99Ms, p99WithoutExcludedTimeMs, longestOutageMs: Double
+        /// See `Evaluation.exclusions`.
+        let exclusions: [String]
+        let slowest: [Slow]
+        let layout: ClusterLayout?
         /// `nil` = none was seen.
         let longestCreditDelaySeconds, longestWindowDelaySeconds: Double?
         let reasons: [String]
@@ -95,6 +106,8 @@ extension Evaluation {
         let faults: [Fault]
         /// `nil` = the load had only one rate.
         let steps: [StepFigures]?
+        /// `nil` = the load had no table of banks.
+        let banks: [BankFigures]?
         /// `nil` = there were none.
         let standstills: [ClosedRange<Double>]?
         let foreignFaults: [RunRecord.ForeignFault]?
@@ -118,13 +131,16 @@ extension Evaluation {
             verdict: verdict, safety: safety, service: service, program: program, mistakes: mistakes, traps: traps,
             availability: run.availability.share,
             unserved: run.availability.unserved, p99Ms: run.p99Ms,
-            longestOutageMs: (longestOutage?.seconds ?? 0) * 1_000,
+            p99WithoutExcludedTimeMs: run.loads.map(\.unexcused.p99Ms).max() ?? 0,
+            longestOutageMs: (longestOutage?.seconds ?? 0) * 1_000, exclusions: exclusions, slowest: slowest,
+            layout: run.layout,
             longestCreditDelaySeconds: run.longestWait(for: .credits)?.seconds,
             longestWindowDelaySeconds: run.longestWait(for: .window)?.seconds, reasons: reasons, story: story?.lines,
             directory: directory,
             seed: run.seed, sent: run.load.sent,
             accepted: run.accepted, rejected: run.rejected, refused: run.refused, unknown: run.unknown,
             lost: run.lost, duplicated: run.audit?.duplicated, faults: faults, steps: run.load.steps,
+            banks: run.load.banks,
             standstills: run.load.standstills, foreignFaults: run.foreignFaults, gateways: run.gateways,
             mainPath: run.mainPath)
     }

@@ -1,3 +1,4 @@
+import SuanpanText
 import SuanpanWorkload
 
 /// What one process has used, either since its start or between two readings.
@@ -57,4 +58,19 @@ package struct HostTime: Codable, Hashable, Sendable {
 
     package var busy: UInt64 { user + system + interrupts }
     package var total: UInt64 { busy + stolen + idle }
+}
+
+/// The state of the machines in one second of a run. It may explain an outage without a fault.
+package struct MachineSample: Codable, Hashable, Sendable {
+    package var end: Double
+    /// The longest sync of any node's log that has ended, to the next bound of its histogram. `nil` = none has.
+    package var longestSyncMs: Double?
+    /// The shares of `HostTime.busy` and `HostTime.stolen` on the machine of the load, from 0 to 1.
+    package var busy, stolen: Double
+
+    package init(end: Double, longestSyncMs: Double?, host: HostTime) {
+        (self.end, self.longestSyncMs) = (end, longestSyncMs)
+        busy = (Double(host.busy) / Double(max(host.total, 1))).rounded(places: 3)
+        stolen = (Double(host.stolen) / Double(max(host.total, 1))).rounded(places: 3)
+    }
 }

@@ -1,6 +1,8 @@
+import SuanpanClearingModel
 import SuanpanFaults
 import SuanpanReports
 import SuanpanText
+import SuanpanWorkload
 
 /// A number by which runs are compared.
 package struct RunFigure: Sendable {
@@ -29,12 +31,14 @@ extension RunRecord {
 
     private var loadFigures: [RunFigure?] {
         [
+            RunFigure("availability", availability.share.map { 100 * $0 }, .high) { ($0 / 100).percentRoundedDown },
             RunFigure("throughput, TPS", load.acceptedPerSecond, .high, Readable.whole),
             RunFigure("payments not served", Double(unserved), .zero, Readable.whole),
             RunFigure("latency, p50", load.p50Ms, .low, Readable.milliseconds),
-            RunFigure("latency, p99", load.p99Ms, .low, Readable.milliseconds),
+            RunFigure("latency, p99", max(load.p99Ms, p99Ms), .low, Readable.milliseconds),
             RunFigure("latency, p99.9", load.p999Ms, .low, Readable.milliseconds),
             RunFigure("latency, longest", load.maxMs, .low, Readable.milliseconds),
+            hasFaultFigures ? nil : longestOutage,
             RunFigure("CPU time per payment", load.cpuMicrosPerTransaction) { "\(Fixed($0, 2)) µs" },
             RunFigure("lost payments", lost.map { Double($0) }, .zero, Readable.whole),
             RunFigure("duplicated payments", audit.map { Double($0.duplicated) }, .zero, Readable.whole),
@@ -60,13 +64,20 @@ extension RunRecord {
             ]
     }
 
+    /// With a fault or without one.
+    private var longestOutage: RunFigure? {
+        let longest: Double = outages.filter { $0.shard != .https }.map(\.milliseconds).max() ?? 0
+        return RunFigure("longest outage of a shard", longest, .low, Readable.milliseconds)
+    }
+
+    /// A bank that fails stops no shard.
+    private var hasFaultFigures: Bool { faults.contains { $0.kind != .bank } }
+
     package var faultFigures: [RunFigure?] {
-        // A bank that fails stops no shard.
-        guard faults.contains(where: { $0.kind != .bank }) else { return [] }
+        guard hasFaultFigures else { return [] }
         let rows = Evaluation(self).rows.filter(\.isInjected)
         let failovers = Evaluation.Outages(rows.map(\.failoverTimes.values))
         let resolution = rows.flatMap(\.failovers).compactMap(\.resolutionMs).max()
-        let outage = rows.flatMap(\.stoppedShards).map(\.milliseconds).max()
         let ofHTTPS = https.map { _ in rows.compactMap(\.httpsOutage?.milliseconds).max() ?? 0 }
         let recovery = rows.map { $0.recoveryTime ?? .infinity }.max()
         return [
@@ -74,7 +85,7 @@ extension RunRecord {
             RunFigure("median failover time", failovers.median, .low, Readable.milliseconds),
             RunFigure("longest failover time", failovers.longest, .low, Readable.milliseconds),
             RunFigure("resolution of a failover time", resolution, .low, Readable.milliseconds),
-            RunFigure("longest outage of a shard", outage, .low, Readable.milliseconds),
+            longestOutage,
             RunFigure("longest outage of HTTPS", ofHTTPS, .low, Readable.milliseconds),
             RunFigure("longest catch-up", rows.compactMap(\.catchUpTime).max(), .low, Readable.seconds),
             RunFigure("longest recovery time", recovery, .low, Readable.seconds),

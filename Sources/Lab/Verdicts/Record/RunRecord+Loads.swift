@@ -14,6 +14,8 @@ extension RunRecord {
         let whole: ServiceFigures
         /// Leaves out the payments that the injected faults made impossible.
         let unexcused: ServiceFigures
+        /// The p99 without the payments of banks that the scenario has failed. A written limit judges it.
+        let p99OfWorkingBanksMs: Double
         /// What made them impossible; empty = nothing did.
         let excuse: String
 
@@ -24,6 +26,7 @@ extension RunRecord {
         }
     }
 
+    static let p99WithoutExclusions: String = "p99 without excluded time"
     static let lostQuorum = "a lost quorum"
 
     /// When the load was meant to be too high, with the time for the recovery. These times excuse every shard.
@@ -32,12 +35,17 @@ extension RunRecord {
 
     var loads: [MeasuredLoad] {
         let main = MeasuredLoad(
-            isHTTPS: false, whole: ServiceFigures(availability: load.availability, p99Ms: load.p99WaitMs),
+            isHTTPS: false, whole: ServiceFigures(availability: load.availability, p99Ms: load.p99Ms),
             unexcused: ServiceFigures(availability: load.availabilityWithQuorum, p99Ms: load.p99WithQuorumMs),
+            p99OfWorkingBanksMs: faults.contains { $0.kind == .bank } ? load.p99WaitMs : load.p99Ms,
             excuse: ((withoutQuorum.isEmpty ? [] : [Self.lostQuorum]) + overloads.prefix(1).map(\.value))
                 .joined(separator: " and "))
         let excuse = Set(httpsExcuses.map(\.value)).sorted().joined(separator: " and ")
-        let other = https.map { MeasuredLoad(isHTTPS: true, whole: $0.whole, unexcused: $0.unexcused, excuse: excuse) }
+        let other = https.map {
+            MeasuredLoad(
+                isHTTPS: true, whole: $0.whole, unexcused: $0.unexcused, p99OfWorkingBanksMs: $0.whole.p99Ms,
+                excuse: excuse)
+        }
         return [scenario.load.isIdle ? nil : main, other].compactMap { $0 }
     }
 

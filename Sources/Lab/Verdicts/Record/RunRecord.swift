@@ -172,6 +172,8 @@ package struct RunRecord: Codable, Sendable {
     /// All nodes, including any that joined or left during the run.
     package var nodes: [Node]
     package var shards: Int
+    /// At the beginning. `nil` in a record of release 0.1.0.
+    package var layout: ClusterLayout?
     /// `nil` = the run was not given `--unlimited`.
     package var unlimited: Unlimited?
     /// What was left out of the scenario for a cluster elsewhere, as a sentence.
@@ -202,6 +204,8 @@ package struct RunRecord: Codable, Sendable {
     package var payeeWaits: [Span<ShardID>]?
     /// One for each second.
     package var memory: [Memory] = []
+    /// One for each second. `nil` in a record of release 0.1.0.
+    package var machines: [MachineSample]?
     /// What the nodes logged within a second of the beginning or end of a fault, and during the longest outages.
     package var logs: [LogLine] = []
 

@@ -39,6 +39,13 @@ package struct JUnit: Sendable {
         add(faults + verdicts.map { ($0, $1.filter { $0.verdict != .valid }) }, named: name, remarks: remarks)
     }
 
+    /// Adds a test case for each check. Its text is the message, unless it is valid.
+    package mutating func add(_ checks: [(name: String, verdict: Verdict, text: String)], named name: String) {
+        add(
+            checks.map { ($0.name, $0.verdict == .valid ? [] : [Finding($0.verdict, $0.text)]) }, named: name,
+            remarks: [])
+    }
+
     /// Adds a run that has ended with an error, and has measured nothing.
     package mutating func add(_ error: any Error, named name: String) {
         add(["safety", "service"].map { ($0, [Finding(.unknown, "\(error)")]) }, named: name)

@@ -17,13 +17,20 @@ extension ReportPage {
             return load.whole.availability.causes.map { "not served\(way): \($0)" } ?? "every payment was served\(way)"
         }
         let payees = evaluation.payees.map { [$0] } ?? []
-        var lead = [
-            line("Safety", evaluation.safety, safe + evaluation.safetyFindings.map(\.sentence)),
-            line(
-                "Service", evaluation.service,
-                evaluation.serviceFindings.map(\.sentence) + (served.isEmpty ? [] : served + payees)
-                    + evaluation.unjudged),
-        ]
+        let exclusions: [Markup] = evaluation.exclusions.map {
+            "<p class='lead'>\(Mark.doubt.around($0.sentence + "."))</p>\n"
+        }
+        let verdict: Markup =
+            evaluation.verdict == .valid && !exclusions.isEmpty
+            ? Mark.doubt.around("valid, with exclusions:") : Mark.verdict(evaluation.verdict.rawValue)
+        var lead =
+            exclusions + [
+                line("Safety", evaluation.safety, safe + evaluation.safetyFindings.map(\.sentence)),
+                line(
+                    "Service", evaluation.service,
+                    evaluation.serviceFindings.map(\.sentence) + (served.isEmpty ? [] : served + payees)
+                        + evaluation.unjudged),
+            ]
         if let verdict = evaluation.program, let program = evaluation.ofProgram {
             lead.append(line("Program", verdict, program.findings.map(\.sentence)))
         }
@@ -36,7 +43,7 @@ extension ReportPage {
         let numbers: [Markup] = figures(run, evaluation).map { "<div><b>\($0.value)</b>\($0.name)</div>\n" }
         let setting = [evaluation.title, WallTime(milliseconds: run.started).minute, run.conditions["machine"]]
         return """
-            <h1>\(Mark.verdict(evaluation.verdict.rawValue)) \(run.name)</h1>
+            <h1>\(verdict) \(run.name)</h1>
             \(lead)\(about)<code class='command'>\(run.command)</code>
             <p class='soft'>\(setting.compactMap { $0 }.joined(separator: " · "))</p>
             <div class='figures'>
@@ -67,11 +74,13 @@ extension ReportPage {
         let late = run.tenths.reduce(0) { $0 + $1.overdue }
         let longest = evaluation.longestOutage?.milliseconds
         let failover = evaluation.failovers.compactMap(\.milliseconds).max()
+        let rest: Double = run.loads.map(\.unexcused.p99Ms).max() ?? 0
+        let hasExclusions: Bool = rest > 0 && Readable.milliseconds(rest) != Readable.milliseconds(run.p99Ms)
         let service =
             (failover.map { [(Readable.milliseconds($0), "longest failover")] } ?? []) + [
                 (longest.map(Readable.milliseconds) ?? "–", "longest outage"),
                 (run.availability.percent, "availability"), (Readable.milliseconds(run.p99Ms), "p99"),
-            ]
+            ] + (hasExclusions ? [(Readable.milliseconds(rest), RunRecord.p99WithoutExclusions)] : [])
         guard !run.scenario.load.isIdle else { return service }
         return [
             (run.accepted.grouped, "accepted of \(run.load.sent.grouped) payments"),

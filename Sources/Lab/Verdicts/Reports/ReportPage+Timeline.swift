@@ -1,6 +1,7 @@
 import SuanpanClearingModel
 import SuanpanFaults
 import SuanpanReports
+import SuanpanScenarios
 import SuanpanWorkload
 
 extension ReportPage {
@@ -27,9 +28,11 @@ extension ReportPage {
         let frame = Frame([run])
         let axis = axis(run, frame, hasRows: true)
         return Page.plot(
-            "Timeline", note: "Times count from the beginning of the run. The numbered grey bands are the faults.",
+            "Timeline",
+            note:
+                "\(run.scenario.load.clock == nil ? "Times count from the beginning of the run" : "Times are those of the day that was played"). The numbered grey bands are the faults.",
             [axis.names, axis.labels, requests(run, axis)] + charts(run, frame, axis)
-                + [service(run, axis), shards(run, axis), axis.labels])
+                + [service(run, axis), shards(run, axis)] + machines(run, axis) + [axis.labels])
     }
 
     /// The figures of the steps of a curve.
@@ -38,6 +41,43 @@ extension ReportPage {
         let table = Page.table([StepFigures].columns, steps.rows.map { $0.map { "\($0)" } })
         let note = "A payment counts for the step in which it was due. \(steps.selection ?? "")"
         return "<h2>Steps of the load</h2>\n<p class='soft'>\(note)</p>\n\(table)"
+    }
+
+    static func banks(_ run: RunRecord) -> Markup {
+        guard let banks = run.load.banks else { return "" }
+        let note: String = """
+            \([BankFigures].selection.sentence). A bank's own time-outs are those that its response time in the table has \
+            caused. They lower what it has served, but not the cluster's availability.
+            """
+        let table: Markup = Page.table([BankFigures].columns, banks.rows.map { $0.map { "\($0)" } })
+        return "<h2>Banks</h2>\n<p class='soft'>\(note)</p>\n\(table)"
+    }
+
+    static func slowest(_ evaluation: Evaluation) -> Markup {
+        let rows: [[Markup]] = evaluation.slowest.map { ($0.cells + [$0.payment.id]).map { "\($0)" } }
+        let note: String = """
+            Times count from when a payment was due: until the payer knew of the reservation, until the bank's response \
+            was recorded, and until the outcome. One payment stands for all that waited in its shard at the same time.
+            """
+        let table: Markup = Page.table(Evaluation.Slow.columns + ["id"], rows)
+        return rows.isEmpty ? "" : "<h2>The slowest payments</h2>\n<p class='soft'>\(note)</p>\n\(table)"
+    }
+
+    /// The nodes' disks, and the CPU of the load's machine.
+    private static func machines(_ run: RunRecord, _ axis: Axis) -> [Markup] {
+        guard let samples = run.machines, !samples.isEmpty else { return [] }
+        func series(_ name: String, _ look: Series.Look, _ value: (MachineSample) -> Double?) -> Series {
+            Series(name, look, samples.map { Series.Point($0.end - 0.5, value($0)) })
+        }
+        let syncs = Chart(
+            "Disks", [series("longest sync of a second, rounded up", .blue, \.longestSyncMs)], on: axis,
+            scale: .logarithmic(for: [1, 10] + samples.compactMap(\.longestSyncMs)), text: Readable.milliseconds)
+        let shares: [Series] = [
+            series("busy", .area) { 100 * $0.busy }, series("taken by other guests", .orange) { 100 * $0.stolen },
+        ]
+        let title: String = run.isElsewhere ? "CPU of the load's machine" : "CPU of this machine"
+        let cpu = Chart(title, shares, on: axis, scale: .linear(from: 0, to: 100)) { "\(Readable.whole($0))%" }
+        return [syncs.markup, cpu.markup]
     }
 
     /// Throughput, latency, and the states of the nodes.
@@ -69,7 +109,10 @@ extension ReportPage {
                 begin: fault.begin, end: fault.end ?? length(of: run), name: "\(fault.number)",
                 text: "\(fault.number): \(fault.text)", id: hasRows ? id(of: fault) : nil)
         }
-        return Axis(to: frame.length, bands: bands)
+        guard let clock = run.scenario.load.clock else { return Axis(to: frame.length, bands: bands) }
+        return Axis(to: frame.length, bands: bands) {
+            clock.text(at: $0, withSeconds: frame.length * clock.faster < 1_200)
+        }
     }
 
     /// A lane for each kind of request that the user's program has sent to the gateway, and one for its traps.

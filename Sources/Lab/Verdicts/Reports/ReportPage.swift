@@ -5,8 +5,10 @@ import SuanpanReports
 ///
 ///     summary     the verdicts, the command that repeats the run, and the main figures
 ///     program     the mistakes of the user's program, if the run had one
-///     timeline    payments, latency, nodes and shards on one time axis, with the faults
+///     timeline    payments, latency, nodes, shards and machines on one time axis, with the faults
 ///     steps       the service in each step of the load, if its rate changes
+///     banks       the service of the largest and the worst banks, if the load had a table of them
+///     slowest     the slowest payments, with their steps
 ///     faults      a row for each fault. It opens, and shows the seconds around the fault
 ///     outages     a dot for each failover and each outage, by kind of fault
 ///     checks      what was checked, how often, and what was not tested
@@ -16,7 +18,8 @@ package enum ReportPage {
 
     package static func html(_ run: RunRecord, _ evaluation: Evaluation) -> String {
         let title = "\(evaluation.verdict.rawValue): \(run.name)"
-        let top: Markup = "\(summary(run, evaluation))\(program(evaluation))\(timeline(run))\(steps(run))"
+        let top: Markup =
+            "\(summary(run, evaluation))\(program(evaluation))\(timeline(run))\(steps(run))\(banks(run))\(slowest(evaluation))"
         let bottom: Markup = "\(outages([(run.name, evaluation)]))\(checks(run))"
         let rest = room - Page(title: title, body: "\(top)\(bottom)").html.utf8.count
         let middle = faults(run, evaluation, room: rest)

@@ -143,6 +143,13 @@ final class Subscriptions: NodePart {
         connection.isSlow = false
     }
 
+    /// The subscriber has moved this feed to another replica.
+    func unsubscribe(_ request: UInt64, _ connection: Connection) {
+        guard let position = connection.feeds.firstIndex(where: { $0.reply.request == request }) else { return }
+        let feed: Feed = connection.feeds.remove(at: position)
+        feed.shard.feeds.remove(feed)
+    }
+
     /// Leaves a subscriber to another replica.
     func leave(_ feed: Feed, _ why: String) {
         feed.shard.feeds.remove(feed)

@@ -34,6 +34,8 @@ final class Group {
     /// replica has been unable to apply entries because of failed reads.
     var readFailedAt: MonotonicTime?
     var stuckSince: MonotonicTime?
+    /// See `Decisions.quorumRoundTrip`. Only a leader measures it.
+    var quorumRoundTrip: UInt16 = 0
     /// The term in which this replica leads and has applied the first entry of that term. Before that, the replica's
     /// state may be older than the newest committed state.
     var readyTerm: Term?

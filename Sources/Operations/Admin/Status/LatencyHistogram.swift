@@ -1,10 +1,10 @@
 import SuanpanWire
 
-typealias LatencyHistogram = NodeStatus.Speed.Times
+package typealias LatencyHistogram = NodeStatus.Speed.Times
 
 extension LatencyHistogram {
     /// Adds the samples of a node between two polls. A node that was started in between counts from 0.
-    mutating func add(_ now: Self, since earlier: Self) {
+    package mutating func add(_ now: Self, since earlier: Self) {
         if counts.isEmpty {
             limits = now.limits
             counts = now.counts.map { _ in 0 }
@@ -16,7 +16,7 @@ extension LatencyHistogram {
     }
 
     /// In milliseconds, interpolated within its bucket. `nil` = there is no sample.
-    func quantile(_ share: Double) -> Double? {
+    package func quantile(_ share: Double) -> Double? {
         let wanted = share * Double(counts.reduce(0, +))
         guard wanted > 0 else { return nil }
         var samples = 0.0
