@@ -9,6 +9,7 @@ shopt -s inherit_errexit
 cd "$(dirname "$0")/../.."
 IMAGE=${1:-}
 if [ -z "$IMAGE" ]; then
+    scripts/build/prerequisites.sh pg_ctlcluster:postgresql setpriv:util-linux
     IS_OWN=1 exec Tests/Harness/with-kubernetes.sh Tests/System/kubernetes-test.sh registry.test/suanpan:test
 fi
 
@@ -374,9 +375,47 @@ use_own_secrets() {
     quietly says healthy kubectl exec own-operator-0 -c operator -- suanpan cluster status
 }
 
+# The gateway's store is on another host, so its certificate must be verified. Here an earlier install has not done that.
+check_store() {
+    local server=$work/postgres host=10.240.0.254 bin before
+    local gateways=app.kubernetes.io/instance=stored,app.kubernetes.io/component=gateway
+    local stored=(stored "${chart[@]}" --set "demo.enabled=true,nodes=1,replicas=1,shards=1" "${waiting[@]}")
+    local url=postgresql://suanpan@$host/postgres
+    bin=$(printf '%s\n' /usr/lib/postgresql/*/bin | sort -V | tail -n 1)
+    pg_ctl() { (cd / && setpriv --reuid nobody --regid nogroup --clear-groups "$bin/pg_ctl" -D "$server/data" "$@"); }
+    authority() {
+        quietly openssl req -x509 -newkey rsa:2048 -nodes -subj "/CN=$1" -addext subjectAltName=IP:$host \
+            -keyout "$server/$1.key" -out "$server/$1.crt"
+        quietly kubectl create secret generic "$1" --from-file="ca.crt=$server/$1.crt"
+    }
+    mkdir "$server"
+    authority right
+    authority wrong
+    chmod 711 "$work"
+    chown -R nobody "$server"
+    quietly pg_ctl initdb --options "--username suanpan --auth trust --no-sync"
+    echo "hostssl all all 10.0.0.0/8 trust" >>"$server/data/pg_hba.conf"
+    quietly pg_ctl start --log "$server/log" \
+        --options "-h $host -k $server -c ssl=on -c ssl_cert_file=$server/right.crt -c ssl_key_file=$server/right.key"
+
+    quietly helm install "${stored[@]}" --set-literal "gateway.store=$url?sslmode=require"
+    before=$(pods $gateways .metadata.uid)
+    stored+=(--set "gateway.store=$url")
+    refused sslrootcert helm upgrade "${stored[@]}"
+    refused "certificate verify failed" helm upgrade "${stored[@]}" --set gateway.caSecret=wrong
+    [ "$(pods $gateways .metadata.uid)" = "${before:?}" ] || fail "a refused upgrade has replaced the gateway"
+    quietly helm upgrade "${stored[@]}" --set gateway.caSecret=right
+    [ "$(pods $gateways .metadata.uid)" != "$before" ] || fail "the upgrade has not replaced the gateway"
+    quietly helm test stored --logs
+    quietly pg_ctl stop
+    await says false pods $gateways '.status.containerStatuses[0].ready'
+    quietly helm uninstall stored --wait
+}
+
 quietly command kubectl create namespace $namespace
 quietly kubectl label namespace $namespace pod-security.kubernetes.io/enforce=restricted
 touch "$work/refusal"
+if [ -n "${IS_OWN:-}" ]; then say "an upgrade checks the gateway's store"; check_store; fi
 say "bad values are refused"; refuse_bad_values
 say "install"; install
 start_load_pod
