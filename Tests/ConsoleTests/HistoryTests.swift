@@ -14,7 +14,7 @@ struct HistoryTests {
         var history = ConsoleHistory()
         var status: ClusterStatus
         var faults: [ActiveFault] = []
-        private(set) var time: UInt64 = 7_000_000_000_000
+        private var time: UInt64 = 7_000_000_000_000
 
         init() throws {
             let groups = (0...2).map { id in
@@ -76,15 +76,24 @@ struct HistoryTests {
     }
 
     @Test func endToEndLatencyIsThatOfALoadThatRuns() throws {
-        var watch = try Watch()
+        var (state, snapshot) = (ConsoleState(), try ScriptedCluster().snapshot())
+        func poll(_ times: Int) {
+            for _ in 0..<times {
+                snapshot.time += 500_000_000
+                state.update(snapshot)
+            }
+        }
         var second = LoadInterval()
         (second.p50Ms, second.p99Ms, second.maxMs) = (70, 300, 400)
-        watch.poll(2)
-        #expect(watch.html.contains("start a load"))
-        watch.history.add(second, at: Double(watch.time) / 1e9)
-        #expect(watch.html.contains(">p50: 70 ms<") && watch.html.contains(">p99: 300 ms<"))
-        watch.poll(8)
-        #expect(watch.html.contains(">p50: none<"))
+        // An earlier load has left this.
+        snapshot.load = second
+        poll(2)
+        #expect(state["charts"].contains("start a load"))
+        snapshot.load?.number = 1
+        poll(1)
+        #expect(state["charts"].contains("p50: 70 ms") && state["charts"].contains("p99: 300 ms"))
+        poll(8)
+        #expect(state["charts"].contains("p50: none"))
     }
 
     @Test func theLongestFailoverOfASecondIsVisible() throws {

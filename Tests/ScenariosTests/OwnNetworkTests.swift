@@ -46,6 +46,13 @@ struct OwnNetworkTests {
         #expect(try ScenarioFile.read(own.yaml, file: "", beside: ScenarioFolder(files: own.files)) == own)
     }
 
+    @Test func aFaultOutsideTheDayIsRefused() {
+        let error = #expect(throws: ConfigurationError.self) {
+            try scenario("load: {day: day.csv, faster: 180}\nfaults: [{at: '22:00', kill: 1, for: 1s}]")
+        }
+        #expect(error?.problem == "fault 1 begins outside the load's day")
+    }
+
     @Test(arguments: [1, 3, 5])
     func theLeadersShareOneCityAndNoAddressIsTaken(replicas: Int) throws {
         let own = try scenario("cluster: {topology: three.yaml, replicas: \(replicas), leaders: Ulm}\nload: {for: 1s}")
@@ -81,6 +88,7 @@ struct OwnNetworkTests {
         "time,value\n1794438000,100\n1794439800,2.5\n1794441600,400\n",
         "time,host,rate\n1794438000000,a,100\n1794439800000,a,2.5\n1794441600000,a,400\n",
         "Zeit;Rate\r\n11.11.2026 23:00;100\r\n11.11.2026 23:30;2,5\r\n12.11.2026 00:00;400\r\n",
+        "date,time,tps\n2026-11-12,00:00,400\n2026-11-11,23:00,100\n2026-11-11,23:30,2.5\n",
         "time,rate\n11/11/2026 11:00 PM,100\n11/11/2026 11:30 PM,2.5\n11/12/2026 12:00 AM,400\n",
     ])
     func aDayIsReadAsMonitoringExportsIt(text: String) throws {
@@ -104,7 +112,9 @@ struct OwnNetworkTests {
         ("time,rate\n10:00,5\n11:00,\n", "line 3"), ("time,rate\n10:00,5\n11:00,1.2 K\n", "without a unit"),
         ("time;rate\n10:00;5\n11:00;1.200\n", "thousands"), ("time,rate\n11:00,5\n10:00,5\n", "must rise"),
         ("time,rate\n10:00,5\n10:00,5\n", "one series"), ("time,rate\n10:00,0\n11:00,0\n", "above 0"),
-        ("time,rate\n1,5\n2,5\n", "give a time"), ("time,rate\n10:00,NaN\n11:00,5\n", "line 2"),
+        ("time,rate\n1,5\n2,5\n", "give a time"), ("time,rate\n10:00,NaN\n11:00,5\n", "fill the gap"),
+        ("time,rate\n11/11/2026 18:00,5\n11/12/2026 18:30,5\n", "without a midnight"),
+        ("date,time,rate\n11.11.2026,18:00,5\n12.11.2026,18:30,5\n", "without a midnight"),
     ])
     func aDoubtfulDayIsRefused(text: String, reason: String) {
         #expect(

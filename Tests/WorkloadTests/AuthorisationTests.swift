@@ -207,11 +207,17 @@ struct AuthorisationTests {
         let csv = "id,share,p50Ms,p99Ms\n101,3,\(responseMs),\(responseMs)\n102,1,\(responseMs),\(responseMs)\n"
         let table = try BankTable(InputFile(path: "banks.csv", bytes: Array(csv.utf8)))
         (configuration.banks, configuration.population.banks) = (table, table.shares)
+        let late = Atomic<UInt64>(0)
+        configuration.slowMs = { 1 }
+        configuration.interval = { late.add($0.slow, ordering: .relaxed) }
         let result = try await LoadRunner.run(configuration)
+        let lateCount = late.load(ordering: .relaxed)
+        // Only the payouts, which no bank of the table pays, can be late beside such slow banks.
+        #expect(responseMs == 5 || lateCount < result.sent / 4)
         let banks = try #require(result.banks)
         #expect(banks[0].sent > 2 * banks[1].sent && banks[1].sent > 0 && banks.allSatisfy { $0.served == 0 })
         #expect(banks.allSatisfy { $0.ownTimeouts == (responseMs == 5 ? 0 : $0.sent) })
-        #expect((result.availability.unserved[.bankTimeout] ?? 0 > 0) == (responseMs == 5))
+        #expect(result.failedAtBanks == banks[0].ownTimeouts + banks[1].ownTimeouts)
     }
 
     @Test("without a line the outcome is unknown")

@@ -22,8 +22,17 @@ struct ComparedRun: Sendable {
     var keys: [String: String] = [:]
     /// See `Evaluation.title`. `nil` for a plan.
     var title: String?
-    var run: RunRecord?
+    /// Empty for a plan.
+    var records: [RunRecord] = []
+    /// See `Evaluation.exclusions`.
+    var exclusions: [String] = []
     var count: Int = 1
+
+    var run: RunRecord? { records.count == 1 ? records[0] : nil }
+    /// `valid, with exclusions` must not look like `valid`.
+    var hasExclusions: Bool { verdict == .valid && !exclusions.isEmpty }
+    /// Release 0.1.0 left the payments of a failed bank out of its percentiles.
+    var hasPartialLatency: Bool { records.contains { $0.load.slowest == nil && !$0.load.apart.isEmpty } }
 
     subscript(figure name: String) -> RunFigure? { figures.first { $0.name == name } }
 
@@ -52,7 +61,8 @@ struct ComparedRun: Sendable {
                 name: Set(runs.map(\.name)).count == 1 ? runs[0].name : "series",
                 verdict: .worst(of: runs.map(\.verdict)), reasons: Set(runs.flatMap(\.reasons)).sorted(),
                 figures: medians.compactMap { $0 }, spreads: spreads, conditions: values(\.conditions),
-                keys: values(\.keys), title: runs[0].title, count: runs.count)
+                keys: values(\.keys), title: runs[0].title, records: runs.flatMap(\.records),
+                exclusions: runs.flatMap(\.exclusions), count: runs.count)
         ]
     }
 
@@ -69,7 +79,8 @@ struct ComparedRun: Sendable {
             let evaluation: Evaluation = Evaluation(run)
             return ComparedRun(
                 name: run.name, verdict: evaluation.verdict, reasons: evaluation.reasons, figures: run.figures,
-                conditions: run.allConditions, keys: run.scenario.keys, title: evaluation.title, run: run)
+                conditions: run.allConditions, keys: run.scenario.keys, title: evaluation.title, records: [run],
+                exclusions: evaluation.exclusions)
         }
     }
 
@@ -87,7 +98,9 @@ extension RunRecord {
     fileprivate var allConditions: [String: String] {
         // A scenario without a cluster does not say on which one it ran.
         var all: [String: String] = layout?.conditions ?? [:]
-        (all["nodes"], all["shards"], all["banks"]) = (nodes.count.grouped, shards.grouped, scenario.bankTable?.summary)
+        (all["nodes"], all["shards"], all["table of banks"]) = (
+            nodes.count.grouped, shards.grouped, scenario.bankTable?.summary
+        )
         return all.merging(conditions) { _, own in own }
     }
 }

@@ -67,7 +67,7 @@ package struct RegressionGate: Encodable, Sendable {
             let reason: String = new.verdict == .valid ? "" : new.reasons.first.map { ": \($0)" } ?? ""
             let own = Check(
                 run: new.name, name: "verdict", verdict: new.verdict,
-                text: "\(new.label) is \(new.verdict.rawValue)\(reason)")
+                text: "\(new.label) is \(new.verdict.rawValue)\(new.hasExclusions ? ", with exclusions" : reason)")
             return [own] + limits.map { Self.check($0, from: old, to: new) }
         }
         verdict = .worst(of: checks.map(\.verdict))
@@ -82,7 +82,12 @@ package struct RegressionGate: Encodable, Sendable {
         guard let figure = new[figure: limit.name] ?? old[figure: limit.name],
             let before = old[figure: limit.name]?.value ?? missing, let now = new[figure: limit.name]?.value ?? missing
         else { return check(.unknown, "was not measured in both runs") }
-        let bound: Double = limit.bound(from: before, aim: figure.aim)
+        guard !figure.name.hasPrefix("latency") || old.hasPartialLatency == new.hasPartialLatency else {
+            return check(.unknown, "lacks a failed bank's payments in one run: repeat that with this release")
+        }
+        // Shorter waits are no outages, so the old run may have had one of this length.
+        let unseen: Double = limit.key == "outage" ? 1_000 * (old.records.map(\.outageResolution).max() ?? 0) : 0
+        let bound: Double = limit.bound(from: max(before, unseen), aim: figure.aim)
         let isKept: Bool = figure.aim == .high ? now >= bound : now <= bound
         let spread: String = new.overlaps(old, in: limit.name).map { ", \($0 ? "within" : "outside") the spread" } ?? ""
         let allowed: String = "\(figure.aim == .high ? "at least" : "at most") \(figure.text(bound))"

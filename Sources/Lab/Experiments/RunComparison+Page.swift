@@ -39,6 +39,7 @@ extension RunComparison {
 
     private static func tables(_ group: Group) -> Markup {
         let isPair: Bool = group.runs.count == 2
+        func look(_ position: Int) -> Bars.Look { [.quiet, .blue, .orange][position % 3] }
         func row(_ cells: [Markup], bars: Markup = "", change: Markup = "") -> Markup {
             "<tr>\((cells + [bars, change]).map { cell -> Markup in "<td>\(cell)</td>" })</tr>\n"
         }
@@ -47,7 +48,7 @@ extension RunComparison {
             // An infinite value has a longer bar than the others.
             let finite: Double = values.compactMap { $0 }.filter(\.isFinite).max() ?? 0
             let bars = Bars(
-                values.indices.map { (value: values[$0] ?? 0, look: $0 == 0 ? .quiet : .blue) },
+                values.indices.map { (value: values[$0] ?? 0, look: look($0)) },
                 to: values.contains(.infinity) ? 2 * finite : finite)
             return row(
                 ["\(figure.name)"] + values.map { "\($0.map(figure.text) ?? "–")" }, bars: bars.markup,
@@ -60,7 +61,7 @@ extension RunComparison {
         }
         // The samples of colour explain the bars.
         let labels: [Markup] = group.runs.enumerated().map {
-            "<th><span class='key \($0 == 0 ? "quiet" : "blue")'>\($1.label)</span></th>"
+            "<th><span class='key \(look($0).rawValue)'>\($1.label)</span></th>"
         }
         func table(_ rows: [Markup]) -> Markup {
             "<table>\n<tr><th></th>\(labels)<th></th><th>\(isPair ? "change" : "")</th></tr>\n\(rows)</table>\n"
@@ -84,7 +85,9 @@ extension RunComparison {
 
     private static func verdict(_ run: ComparedRun) -> Markup {
         let reasons: [Markup] = run.reasons.map { "<p class='soft'>\($0)</p>" }
-        return "\(Mark.verdict(run.verdict.rawValue))\(reasons)"
+        let mark: Markup =
+            run.hasExclusions ? Mark.doubt.around("valid, with exclusions") : Mark.verdict(run.verdict.rawValue)
+        return "\(mark)\(reasons)"
     }
 
     private static func timeline(_ label: String, _ run: RunRecord, _ frame: ReportPage.Frame) -> Markup {

@@ -20,9 +20,12 @@ package struct RunComparison: Sendable {
             return names.joined(separator: " and ")
         }
 
-        /// The figures that the first run and another one have, as the last of them has measured them.
+        /// The figures that any run has, as the last of them has measured them.
         var figures: [RunFigure] {
-            runs[0].figures.compactMap { first in runs.dropFirst().compactMap { $0[figure: first.name] }.last }
+            var seen: Set<String> = []
+            return runs.flatMap(\.figures).filter { seen.insert($0.name).inserted }.compactMap { first in
+                runs.compactMap { $0[figure: first.name] }.last
+            }
         }
 
         /// The figures that payers feel, and any that must be 0 and is not. A plan has only others.
@@ -86,11 +89,14 @@ package struct RunComparison: Sendable {
                 warnings.append("\(run.name) of \(run.label) is not in every result")
             } else if run.verdict != .valid {
                 warnings.append("\(run.name) is \(run.verdict.rawValue) in \(run.label)")
+            } else if let exclusion = run.exclusions.first {
+                warnings.append("\(run.name) is valid in \(run.label), with exclusions: \(exclusion)")
             }
+            if run.hasPartialLatency { warnings.append("the latencies of \(run.label) lack a failed bank's payments") }
         }
         // Two commits are what a comparison is usually about. Of more than two runs, the layouts are.
         for (key, values) in groups.flatMap(\.conditions)
-        where Set(values).count > 1 && key != "commit" && (values.count == 2 || key == "machine") {
+        where Set(values.compactMap { $0 }).count > 1 && key != "commit" && (values.count == 2 || key == "machine") {
             let list: [String] = zip(values, sides).map { "\($0 ?? "unknown") in \($1.label)" }
             let warning: String = "not under the same conditions: \(key): \(list.joined(separator: "; "))"
             if !warnings.contains(warning) { warnings.append(warning) }
@@ -171,15 +177,18 @@ package struct RunComparison: Sendable {
             let labels: [String] = group.runs.map { $0.label.shortened(to: max(8, 40 / group.runs.count - 2)) }
             let rows: [[String]] = (all ? group.figures : group.mainFigures).map { figure in
                 let values: [Double?] = group.runs.map { $0[figure: figure.name]?.value }
-                let ratio: Double = figure.value / (values[0] ?? 0)
+                let ratio: Double = (values[1] ?? .nan) / (values[0] ?? 0)
                 let mark: String = group.runs[1].overlaps(group.runs[0], in: figure.name) == true ? "~ " : ""
                 return [figure.name] + values.map { $0.map(figure.text) ?? "-" }
                     + (isPair ? [mark + (ratio.isFinite ? "\(Fixed(ratio, 2))" : "-")] : [])
             }
             let heading: [String] = [group.name.shortened(to: 30)] + labels + (isPair ? ["ratio"] : [])
             // Random runs differ in hundreds of keys.
-            let keys: [[String]] = group.differentKeys.prefix(all ? .max : 10).map {
+            var keys: [[String]] = group.differentKeys.prefix(all ? .max : 10).map {
                 Self.cells($0, width: 52 / group.runs.count - 1)
+            }
+            if case let more = group.differentKeys.count - keys.count, more > 0 {
+                keys.append(["and \(more.grouped) more"] + labels.map { _ in "" })
             }
             let titles: [String] = isPair ? [] : group.runs.map { "\($0.label): \($0.title ?? $0.name)\n" }
             let spread: String = isPair ? "; ~ = within the spread of the runs" : ""

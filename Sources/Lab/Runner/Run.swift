@@ -111,7 +111,7 @@ final class Run {
         guard !hasBaseline else { return }
         hasBaseline = true
         context.record.steady = min(context.record.steady, clock.now)
-        context.record.lateLimitMs = max(20, 2 * (load[\.tenths].map(\.p99Ms).filter { $0 > 0 }.median ?? 0))
+        context.record.lateLimitMs = max(20, 2 * (load[\.tenths].map(\.clusterP99Ms).filter { $0 > 0 }.median ?? 0))
         load.withState { ($0.section, $0.lateLimitMs) = (nil, context.record.lateLimitMs) }
     }
 

@@ -22,7 +22,8 @@ package struct DayCurve: Sendable {
     private static func samples(in table: CSVTable) throws(FileError) -> [(time: Double, rate: Double)] {
         let names: [String] = table.columns.names
         let timeColumn: Int = timeColumns.compactMap { table.columns[$0] }.first ?? 0
-        let others: [Int] = names.indices.filter { $0 != timeColumn }
+        let dateColumn: Int? = table.columns["date"] == timeColumn ? nil : table.columns["date"]
+        let others: [Int] = names.indices.filter { $0 != timeColumn && $0 != dateColumn }
         let rates: [Int] = others.count == 1 ? others : others.filter { rateColumns.contains(names[$0]) }
         guard rates.count == 1, moment(names[timeColumn]) == nil, table.rows.count > 1 else {
             throw table.header[0].error(
@@ -30,26 +31,40 @@ package struct DayCurve: Sendable {
         }
         var rows: [(time: Double, rate: Double, field: CSVTable.Field)] = []
         var midnight: Double = 0
+        var lastDate: Substring?
         for row in table.rows {
             let (field, value): (CSVTable.Field, CSVTable.Field) = (row[timeColumn], row[rates[0]])
-            guard let (time, hasDate) = moment(field.text) else {
+            let text: String = (dateColumn.map { "\(row[$0].text) " } ?? "") + field.text
+            guard let (time, otherDate) = moment(text) else {
                 throw field.error(
                     "give a time such as 20:30, 2026-11-11 20:30:00, or the seconds since 1970", name: "time")
             }
             guard let rate = table.columns.number(value.text), rate <= 1e8 else {
+                let isGap: Bool = ["", "nan", "null"].contains(value.text.lowercased())
                 throw value.error(
-                    "give the payments per second, without a unit or a separator of thousands", name: "rate")
+                    isGap
+                        ? "there is no rate: fill the gap, or remove the line"
+                        : "give the payments per second, without a unit or a separator of thousands, and with at most "
+                            + "two decimals", name: "rate")
             }
-            if !hasDate, let last = rows.last?.time, midnight + time < last {
-                guard last - midnight - time > 43_200 else { throw field.error("the times must rise", name: "time") }
-                midnight += 86_400
+            if let otherDate, let last = rows.last?.time {
+                let wraps: Bool = midnight + time < last
+                guard !wraps || last - midnight - time > 43_200 else {
+                    throw field.error("the times must rise", name: "time")
+                }
+                guard wraps || otherDate == lastDate else {
+                    throw field.error("the date changes without a midnight: write it as 2026-11-11", name: "time")
+                }
+                if wraps { midnight += 86_400 }
             }
+            lastDate = otherDate
             rows.append((midnight + time, rate, field))
         }
         rows.sort { $0.time < $1.time }
         for (earlier, later) in zip(rows, rows.dropFirst()) where earlier.time == later.time {
             throw later.field.error(
-                "line \(earlier.field.line) has this time too: export one series only", name: "time")
+                "line \(earlier.field.line) has this time too: export one series only, in a zone without summer time",
+                name: "time")
         }
         guard rows.contains(where: { $0.rate > 0 }), rows[rows.count - 1].time - rows[0].time <= 32 * 86_400 else {
             throw table.rows[0][0].error("some rate must be above 0, and the times must lie within a month")
@@ -58,18 +73,18 @@ package struct DayCurve: Sendable {
     }
 
     /// A time as it is written, whatever its zone. A date counts only if it begins with the year, because day and month
-    /// could be swapped otherwise.
-    private static func moment(_ text: String) -> (time: Double, hasDate: Bool)? {
+    /// could be swapped otherwise. Then `otherDate` is `nil`, and otherwise the text of the date, which may be empty.
+    private static func moment(_ text: String) -> (time: Double, otherDate: Substring?)? {
         if let number = Double(text) {
-            return [1.0, 1e3, 1e6, 1e9].map { number / $0 }.first { (1e9..<1e10).contains($0) }.map { ($0, true) }
+            return [1.0, 1e3, 1e6, 1e9].map { number / $0 }.first { (1e9..<1e10).contains($0) }.map { ($0, nil) }
         }
-        var clock: Substring = text[...]
-        var day: BusinessDay?
+        var (date, clock): (Substring, Substring) = ("", text[...])
         if let space = text.firstIndex(where: { " T".contains($0) }), !text[..<space].contains(":") {
-            (day, clock) = (BusinessDay(text: text[..<space]), text[space...].dropFirst())
+            (date, clock) = (text[..<space], text[space...].dropFirst())
         }
+        let day: BusinessDay? = BusinessDay(text: date)
         return DayClock.timeOfDay(clock.prefix { !"ZU+-".contains($0) }).map {
-            (Double(day?.rawValue ?? 0) * 86_400 + $0, day != nil)
+            (Double(day?.rawValue ?? 0) * 86_400 + $0, day == nil ? date : nil)
         }
     }
 

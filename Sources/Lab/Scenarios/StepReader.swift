@@ -122,6 +122,10 @@ struct StepReader {
             let ofDay: Double? = DayClock.timeOfDay(text).flatMap {
                 scenario.load.clock?.second(at: $0).rounded(places: 3)
             }
+            if let ofDay, let length = scenario.load.length, ofDay > length {
+                throw at.error(
+                    "fault \(number) begins outside the load's day", "give a time at which the day has a rate")
+            }
             let seconds: Double =
                 if let ofDay { ofDay } else { ["0s", "0ms"].contains(text) ? 0 : try at.seconds("at") }
             // The load does not pass a gateway, so such a fault leaves its baseline alone.

@@ -55,6 +55,8 @@ struct BankMeter {
     /// In microseconds. They share their memory until a bank gets its first payment.
     private var waits: [Histogram<UInt64>]
     private var offlineUntil: [UInt64]
+    /// The waits of the current interval, each without its bank's response time.
+    private var netWaits: Histogram<UInt64> = LoadStatistics.histogram(digits: .two)
 
     /// - Parameter table: with the timeouts that the cluster has.
     init(_ table: BankTable, in topology: ClusterTopology) {
@@ -71,12 +73,15 @@ struct BankMeter {
     ///
     /// - Parameter latency: in microseconds; `nil` = the payment was due in the warm-up.
     mutating func ended(_ id: TransactionID, _ result: RecordResult, latency: UInt64?, at now: UInt64) -> Bool {
-        guard let bank = times.position(of: id.debtor) else { return false }
+        let position: Int? = times.position(of: id.debtor)
+        let responseMs: Double = position.map { times.milliseconds(of: $0, for: id) } ?? 0
+        if let latency, case .decided = result { netWaits.record(latency - min(latency, UInt64(responseMs * 1_000))) }
+        guard let bank = position else { return false }
         let cause: Availability.Cause? = Availability.Cause(result, isBankTouched: false)
         var isOwn: Bool = false
         if cause == .bankTimeout, case .decided(let decision) = result {
             let isOffline: Bool = decision.outcome == .debtorOffline
-            isOwn = isOffline ? now < offlineUntil[bank] : times.milliseconds(of: bank, for: id) >= limits[bank]
+            isOwn = isOffline ? now < offlineUntil[bank] : responseMs >= limits[bank]
             if isOwn, !isOffline { offlineUntil[bank] = now + Self.offlineTime }
         }
         guard let latency else { return isOwn }
@@ -84,6 +89,14 @@ struct BankMeter {
         if cause == nil { figures[bank].served += 1 } else if isOwn { figures[bank].ownTimeouts += 1 }
         waits[bank].record(latency)
         return isOwn
+    }
+
+    /// Ends an interval. A slow bank must not make a payment late, or the cluster would never seem to recover.
+    mutating func write(to interval: inout LoadInterval, slowMs: Double) {
+        var net: LoadInterval = LoadInterval()
+        net.setLatencies(netWaits, slowMs: slowMs)
+        (interval.netP99Ms, interval.slow) = (net.p99Ms, net.slow)
+        netWaits.reset()
     }
 
     var result: [BankFigures] {

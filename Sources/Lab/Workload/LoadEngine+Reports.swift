@@ -30,7 +30,9 @@ extension LoadEngine {
             reasons = [driver.refusal == nil ? "no bank responds" : "connections are refused"]
         }
         bankResponses = 0
-        interval.timeOfDay = isWarm ? configuration.clock?.text(at: interval.end - configuration.warmUpSeconds) : nil
+        // Intervals begin at whole tenths of a second, and the thread reports each a little later.
+        let begin: Double = max(interval.end - interval.seconds - configuration.warmUpSeconds, 0).rounded(places: 1)
+        interval.timeOfDay = isWarm ? configuration.clock?.text(at: begin) : nil
         interval.reason = reasons.joined(separator: ", ")
         let outages = tally.statistics.service.takeOutages(at: (now - start).nanoseconds)
         let longestWait: Double = outages.filter { !$0.isOver }.map(\.seconds).max() ?? 0

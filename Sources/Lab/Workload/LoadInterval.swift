@@ -22,13 +22,15 @@ package struct LoadInterval: Codable, Hashable, Sendable {
     package var p50Ms = 0.0
     package var p99Ms = 0.0
     package var maxMs = 0.0
-    /// How many of these payments took longer than `LoadConfiguration.slowMs`.
+    /// The p99 without the response times that a table gives the banks. `nil` = the load has no table.
+    var netP99Ms: Double?
+    /// How many of these payments took longer than `LoadConfiguration.slowMs`, also without those times.
     package var slow: UInt64 = 0
     /// Payments in flight at the end of the interval.
     package var inFlight = 0
     /// The longest time for which a shard has served none of them; `nil` = less than `unusualWait`.
     package var waitingMs: Double?
-    /// The time for which its end stands, if the load plays a day.
+    /// The time for which its beginning stands, if the load plays a day.
     package var timeOfDay: String?
     /// The share of the interval in which the generator's thread was busy.
     package var generatorBusy = 0.0
@@ -40,6 +42,8 @@ package struct LoadInterval: Codable, Hashable, Sendable {
 
     package init() {}
 
+    /// The p99 for which the cluster answers.
+    package var clusterP99Ms: Double { netP99Ms ?? p99Ms }
     package var served: UInt64 { accepted + rejected - blamed }
     package var servedPerSecond: Double { Double(served) / max(seconds, 1e-3) }
     package var unserved: UInt64 { blamed + refused + unknown + notSent }
@@ -55,7 +59,8 @@ package struct LoadInterval: Codable, Hashable, Sendable {
     /// highest of their p99 values.
     package init(joining parts: [LoadInterval], number: Int) {
         self = parts.last ?? LoadInterval()
-        self.number = number
+        (self.number, timeOfDay) = (number, parts.first?.timeOfDay)
+        netP99Ms = parts.compactMap(\.netP99Ms).max()
         for part in parts.dropLast() {
             seconds += part.seconds
             offered += part.offered

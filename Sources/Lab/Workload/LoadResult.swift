@@ -154,6 +154,14 @@ package struct LoadResult: Codable, Hashable, Sendable {
             + "work for the cluster: raise the debtors' net debit caps, or settle more often"
     }
 
+    /// The payments that have failed at a bank that was stopped, or too slow by itself. They count as served.
+    package var failedAtBanks: UInt64 {
+        let all: UInt64 = Outcome.allCases.filter(\.blamesBank).reduce(0) {
+            $0 + (rejected[$1.name] ?? 0) + (apart[$1.name]?.count ?? 0)
+        }
+        return all - min(all, availability.unserved[.bankTimeout] ?? 0)
+    }
+
     /// How many payments were not served, and why. `nil` if all were.
     package var unserved: String? {
         let codes = RefusalCode.allCases.filter { refused[$0.name] != nil }

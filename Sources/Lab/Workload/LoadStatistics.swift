@@ -213,6 +213,7 @@ struct LoadStatistics {
             interval.setLatencies(current, slowMs: .infinity)
             failed = empty
         }
+        banks?.write(to: &interval, slowMs: slowMs)
         slowest.endInterval()
         interval.inFlight = inFlight
         total.add(current)

@@ -80,6 +80,22 @@ struct RegressionGateTests {
         #expect(try gate([100], [p99], limit).verdict == verdict)
     }
 
+    @Test(arguments: [(300.0, Verdict.valid), (301, .failed)])
+    func anOutageIsJudgedFromTheShortestThatTheOldRunCouldSee(milliseconds: Double, verdict: Verdict) throws {
+        var (old, new) = (EvaluationSample.run(), EvaluationSample.run())
+        (old.outageResolution, new.outages) = (0.25, EvaluationSample.outages([milliseconds - 0.01]))
+        let comparison = RunComparison(old: RunFile(runs: [old]), new: RunFile(runs: [new]))
+        #expect(RegressionGate(comparison, limits: [try RegressionLimit("outage=20%")]).verdict == verdict)
+    }
+
+    @Test func aFigureThatOnlyTheNewRunHasIsShown() {
+        var new = EvaluationSample.run([EvaluationSample.fault()])
+        new.outages = EvaluationSample.outages([64])
+        EvaluationSample.loseLeaders(&new, [64])
+        let comparison = RunComparison(old: RunFile(runs: [EvaluationSample.run()]), new: RunFile(runs: [new]))
+        #expect(comparison.text(all: false).contains(/longest failover time +- +64 ms +-/))
+    }
+
     @Test func aRunThatLosesPaymentsPassesNoGate() throws {
         let gate = try gate([100], [100], "p99=20%", lost: 1)
         #expect(gate.verdict == .failed && gate.junit.xml.contains(#"name="verdict"><failure"#))

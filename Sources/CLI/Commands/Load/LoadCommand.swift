@@ -114,6 +114,9 @@ struct LoadCommand: AsyncParsableCommand {
             let reason = result.refusal ?? "'suanpan cluster status' shows what is wrong now"
             Terminal.note("\(unserved); \(reason)")
         }
+        if case let count = result.failedAtBanks, count > 0 {
+            Terminal.note("\(count.counted("payment")) failed at banks that were stopped or slow, and count as served")
+        }
         if let lack = result.lackOfLiquidity { Terminal.note(lack) }
         if let standstill = result.standstill { Terminal.note("inconclusive: \(standstill)") }
         if result.interrupted { throw ExitCode(ExitStatus.interrupted) }

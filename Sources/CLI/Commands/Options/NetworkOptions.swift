@@ -51,11 +51,19 @@ struct TrafficOptions: ParsableArguments {
         scenario.load.city = city ?? scenario.load.city
         try scenario.requireKnownCities()
         guard let day else {
-            if faster != nil || scale != nil { throw Failure.usage("--faster and --scale go with --day") }
+            guard faster == nil, scale == nil else {
+                throw Failure.usage("--faster and --scale go with --day; a scenario's own day has them as keys")
+            }
             if hasRate { scenario.load.clock = nil }
             return
         }
         guard !hasRate else { throw Failure.usage("--day gives the rates: leave out --rate") }
+        let own: DayClock? = scenario.load.clock
         try scenario.load.play(DayCurve(InputFile(day, limit: .table)), faster: faster ?? 1, scale: scale ?? 1)
+        guard own == nil || own == scenario.load.clock || scenario.steps.isEmpty else {
+            throw Failure.usage(
+                "another speed or beginning of the day would move the faults to other times: change 'load' in the "
+                    + "scenario instead")
+        }
     }
 }

@@ -99,9 +99,11 @@ struct Traffic: Sendable {
             $0
         }
         let reasons: String = causes.isEmpty ? "" : ": \(causes.joined(separator: ", "))"
+        let atBanks: UInt64 = load.blamed > 0 ? 0 : UInt64(counts.filter(\.key.blamesBank).values.reduce(0, +))
+        let banks: String = atBanks == 0 ? "" : " (\(atBanks.grouped) of them failed at a stopped or slow bank)"
         return [
             "<span class='\(share < 0.999 ? "bad" : "")'>availability \(share.percentRoundedDown) for the load</span>",
-            "\(load.served.grouped) of \(offered.grouped) offered payments served\(reasons)",
+            "\(load.served.grouped) of \(offered.grouped) offered payments served\(banks)\(reasons)",
         ]
     }
 

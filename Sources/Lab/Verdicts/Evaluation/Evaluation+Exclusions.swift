@@ -45,11 +45,7 @@ extension Evaluation {
     }
 
     private var stoppedBanks: String? {
-        let outcomes: [String] = Outcome.allCases.filter(\.blamesBank).map(\.name)
-        let rejected: UInt64 = outcomes.reduce(0) {
-            $0 + (run.load.rejected[$1] ?? 0) + (run.load.apart[$1]?.count ?? 0)
-        }
-        let count: UInt64 = rejected - min(rejected, run.load.availability.unserved[.bankTimeout] ?? 0)
+        let count: UInt64 = run.load.failedAtBanks
         let times: [Double] = rows.filter { $0.kind == .bank && $0.isInjected }.map {
             ($0.fault.end ?? run.load.seconds) - $0.fault.begin
         }

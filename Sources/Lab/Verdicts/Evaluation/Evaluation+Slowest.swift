@@ -32,7 +32,9 @@ extension Evaluation {
 
     /// The first three for a terminal; `nil` = none was measured.
     var slowestTable: String? {
-        let rows: [[String]] = slowest.prefix(3).map { $0.cells.map { $0.shortened(to: 13) } }
+        let rows: [[String]] = slowest.prefix(3).map {
+            zip($0.cells, [8, 5, 8, 8, 6, 20, 13]).map { $0.shortened(to: $1) }
+        }
         return rows.isEmpty
             ? nil : "the slowest payments:\n" + Table(Slow.columns, rows: rows, right: [Int](0...4)).text
     }

@@ -69,6 +69,6 @@ extension Collection where Element == LoadInterval {
     package func isSteadySecond(limit: Double) -> Bool {
         let due = reduce(0) { $0 + $1.offered }
         let served = reduce(0) { $0 + $1.served }
-        return count == 10 && due > 0 && served * 100 >= due * 95 && allSatisfy { $0.p99Ms <= limit }
+        return count == 10 && due > 0 && served * 100 >= due * 95 && allSatisfy { $0.clusterP99Ms <= limit }
     }
 }
