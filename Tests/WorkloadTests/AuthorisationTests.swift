@@ -86,11 +86,11 @@ struct AuthorisationTests {
     @Test("payments without an end are found when their time is over")
     func overdue() {
         var open = OpenPayments()
-        for sequence in UInt64(1)...3 { open.add(Self.id(sequence), intended: sequence * 10, sent: sequence * 100) }
+        for number in UInt64(1)...3 { open.add(Self.id(number), intended: number * 10, sent: number * 1_010) }
         let ended = open.end(Self.id(1))?.intended
-        let early = open.endOldest(sentBefore: 200)?.id
-        let second = open.endOldest(sentBefore: 201)
-        let third = open.endOldest(sentBefore: 201)?.id
+        let early = open.endOldest(sentBefore: 2_020)?.id
+        let second = open.endOldest(sentBefore: 2_021)
+        let third = open.endOldest(sentBefore: 2_021)?.id
         let late = open.end(Self.id(2))?.intended
         #expect(ended == 10 && early == nil && third == nil && late == nil)
         #expect(second?.id == Self.id(2) && second?.payment.intended == 20)

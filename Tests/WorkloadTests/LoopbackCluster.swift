@@ -249,6 +249,7 @@ private final class Server: SecureConnectionDelegate {
                 counts.subscriber.withLock { $0 = subscriber }
             }
             FeedFrame.encode(request: header.request, shard: shard, next: end, lines: [], into: &writer)
+        case .unsubscribe: feeds.listeners.removeAll { $0.connection === connection && $0.request == header.request }
         case .query:
             let query = (try? Query.decode(body))!
             let answers = query.ids.map { id in
