@@ -38,7 +38,7 @@ struct SubscriptionTests {
         let debtor = payment(world).id.debtor.rawValue
         let (old, new) = (world.leader(of: debtor), world.follower(of: debtor))
         world.lead(debtor, new)
-        for round in 1...UInt64(30) {
+        for round in 1...UInt64(110) {
             world.cluster.publish([], of: shard, next: 9)
             if pays { world.submit(round, debtor: debtor) }
             world.step(100)

@@ -11,8 +11,8 @@ import SuanpanWire
 extension ClientCore {
     /// Requests of payments have smaller ids.
     private static let feedBit: UInt64 = 1 << 63
-    /// How long a feed stays at a replica that serves it. Leaders may change several times after a fault.
-    private static let shortestStay: MonotonicTime.Span = .seconds(2)
+    /// How long a feed stays at a replica that serves it. While nodes keep failing, moves would only add to the load.
+    private static let shortestStay: MonotonicTime.Span = .seconds(10)
 
     /// Subscribes to a participant's notifications. The events come in `ClientOutput.feeds` with this token.
     ///
