@@ -73,7 +73,7 @@ package struct DayCurve: Sendable {
     }
 
     /// A time as it is written, whatever its zone. A date counts only if it begins with the year, because day and month
-    /// could be swapped otherwise. Then `otherDate` is `nil`, and otherwise the text of the date, which may be empty.
+    /// could be swapped otherwise. `otherDate` is the text of a date that does not count, or empty; `nil` = it counts.
     private static func moment(_ text: String) -> (time: Double, otherDate: Substring?)? {
         if let number = Double(text) {
             return [1.0, 1e3, 1e6, 1e9].map { number / $0 }.first { (1e9..<1e10).contains($0) }.map { ($0, nil) }
