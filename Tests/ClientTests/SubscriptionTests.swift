@@ -32,22 +32,30 @@ struct SubscriptionTests {
         #expect(world.received[0].lines[0].decision.outcome == .accepted)
     }
 
-    @Test("moves to a new leader once that has replied, and ends at the follower", arguments: [true, false])
-    func newLeader(pays: Bool) throws {
+    @Test(
+        "moves only to a new leader whose quorum is distant, and that replies without a queue",
+        arguments: [
+            (pays: true, roundTrip: 200, moves: true), (false, 200, false), (true, 0, false), (true, 20, false),
+        ] as [(pays: Bool, roundTrip: UInt16, moves: Bool)])
+    func newLeader(pays: Bool, roundTrip: UInt16, moves: Bool) throws {
         var world = subscribed()
+        world.cluster.quorumRoundTrip = roundTrip
         let debtor = payment(world).id.debtor.rawValue
         let (old, new) = (world.leader(of: debtor), world.follower(of: debtor))
         world.lead(debtor, new)
         for round in 1...UInt64(110) {
             world.cluster.publish([], of: shard, next: 9)
+            world.cluster.nodes[new].holdsDecisions = true
             if pays { world.submit(round, debtor: debtor) }
-            world.step(100)
+            world.step(60)
+            world.cluster.release(new)
+            world.step(40)
         }
         let publishers = world.cluster.nodes.indices.filter {
             world.cluster.nodes[$0].subscriptions.contains { $0.subscription.shard == shard }
         }
-        #expect(publishers == [pays ? new : old])
-        #expect(world.cluster.publisher(of: shard)?.next == Ordinal(pays ? 9 : 5))
+        #expect(publishers == [moves ? new : old])
+        #expect(world.cluster.publisher(of: shard)?.next == Ordinal(moves ? 9 : 5))
     }
 
     @Test("goes on from its cursor at another replica when a node dies")

@@ -46,14 +46,24 @@ extension ClientCore {
         }
     }
 
+    /// A feed that moves has to catch up first, and at a busy leader that takes seconds in which banks get no request.
+    /// So only a leader with a distant quorum and a short queue is worth the move.
+    @inline(__always)
+    mutating func noteDistantReply(to slot: Int32, _ decisions: Decisions, from node: Int, _ now: MonotonicTime) {
+        let route: Int = Int(slab.entries[Int(slot)].route)
+        let roundTrip: MonotonicTime.Span = .milliseconds(UInt64(decisions.quorumRoundTrip))
+        guard now - (slab.entries[Int(slot)].sentAt + nodes[node].distance) < roundTrip * 2 else { return }
+        if routes[route].leader == node { routes[route].distantReplyAt = now }
+    }
+
     /// A follower learns of a commit one way later than its leader. So a feed that a failover has left at a follower
     /// would delay each authorisation twice: the bank's request, and the payer's outcome.
     private mutating func returnToLeader(_ at: Int, from old: Int, _ now: MonotonicTime, _ out: inout ClientOutput) {
         let route: Int = Int(streams[at].subscription.shard.rawValue)
         let leader: Int = routes[route].leader
         guard leader != connections[old].node, leader != Route.unknown, outputs[old].version >= .second,
-            streams[at].failures == 0, routes[route].confirmedAt > streams[at].subscribedAt + Self.shortestStay,
-            now - routes[route].confirmedAt < configuration.silence, !nodes[leader].isMissed,
+            streams[at].failures == 0, routes[route].distantReplyAt > streams[at].subscribedAt + Self.shortestStay,
+            now - routes[route].distantReplyAt < configuration.silence, !nodes[leader].isMissed,
             room(identity: streams[at].identity, node: leader) != nil
         else { return }
         let request: UInt64 = request(of: at)
