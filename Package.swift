@@ -390,7 +390,17 @@ func coldLibrary(_ path: String, imports: String...) -> Target {
 func program(_ path: String, imports: String...) -> Target {
     .executableTarget(
         name: module(path), dependencies: imports.map(dependency), path: "Sources/\(path)",
-        swiftSettings: settings(isOptimised: true))
+        swiftSettings: settings(isOptimised: true), linkerSettings: staticRuntime())
+}
+
+/// In a shared library, Swift's runtime looks up the thread's storage for every check of exclusive access. SwiftPM's
+/// own option for a static runtime would compile everything again for the tests, which need the shared one.
+func staticRuntime() -> [LinkerSetting] {
+    guard Context.environment["SUANPAN_STATIC_RUNTIME"] != nil else { return [] }
+    let libraries: [String] = [
+        "CoreFoundation", "_FoundationICU", "_FoundationCShims", "_FoundationCollections", "swiftSynchronization",
+    ]
+    return [.unsafeFlags(["-static-stdlib", "-use-ld=lld"])] + libraries.map { .linkedLibrary($0) }
 }
 
 func cLibrary(_ path: String, headers: String = "include", exclude: [String] = []) -> Target {

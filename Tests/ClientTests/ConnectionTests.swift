@@ -62,16 +62,17 @@ struct ConnectionTests {
     @Test("a client ticks rarely while it is idle, and every millisecond while a request waits for a leader")
     func tickInterval() {
         var world = World(after: 3)
-        #expect(world.core.tickInterval == .milliseconds(100))
+        #expect(world.core.tickInterval() == .milliseconds(100))
         world.submit(1)
-        #expect(world.core.tickInterval == .milliseconds(10))
+        #expect(world.core.tickInterval() == .milliseconds(10))
         world.step(5)
-        #expect(world.isAccepted(1) && world.core.tickInterval == .milliseconds(100))
+        #expect(world.isAccepted(1))
+        #expect(world.core.tickInterval() == .milliseconds(100))
         let leader = world.leader(of: 1)
         world.lead(1, nil)
         world.kill(leader)
         for sequence in UInt64(2)...3 { world.submit(sequence) }
-        #expect(world.core.tickInterval == .milliseconds(1))
+        #expect(world.core.tickInterval() == .milliseconds(1))
     }
 
     @Test("requests use all connections to a leader")

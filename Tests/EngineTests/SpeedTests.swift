@@ -46,7 +46,7 @@ struct SpeedTests {
         // The last heartbeat came a little earlier.
         let failoverTime = try #require(reported())
         #expect(failoverTime >= silence && failoverTime <= silence + Limits.heartbeatInterval)
-        let counted = cluster.machines.compactMap { $0.engine?.metrics.failoverTime }
+        let counted = cluster.machines.compactMap { $0.engine?.distributions.failoverTime }
         #expect(counted.contains { $0.count > 0 && $0.sum >= failoverTime.nanoseconds })
     }
 }

@@ -39,11 +39,11 @@ build() {
     local command=(swift build --build-system native --scratch-path "$scratch" --configuration "$configuration")
     case $SUANPAN_BUILD in
         quick)
-            # The stand-in depends on how SwiftPM calls the compiler, so only the tested versions of Swift get it.
-            # Whoever has chosen a compiler with SWIFT_EXEC keeps it.
+            # The stand-in depends on how SwiftPM calls the compiler, and the static runtime on the toolchain's
+            # libraries. So only the tested versions of Swift get them. Whoever has set SWIFT_EXEC keeps that compiler.
             if [[ -z ${SWIFT_EXEC:-} && $(swift --version 2>/dev/null) =~ Swift\ version\ 6\.[23][.\ ] ]]; then
                 install_quick_compiler
-                command=(env "SWIFT_EXEC=$PWD/.build/toolchain/bin/swiftc" "${command[@]}")
+                command=(env "SWIFT_EXEC=$PWD/.build/toolchain/bin/swiftc" SUANPAN_STATIC_RUNTIME=1 "${command[@]}")
             fi
             ;;
         asan)

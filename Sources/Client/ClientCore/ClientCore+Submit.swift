@@ -30,6 +30,7 @@ extension ClientCore {
         _ instructions: UnsafeBufferPointer<Instruction>, identity: Int = 0, deadline: MonotonicTime, token: UInt64,
         now: MonotonicTime, _ out: inout ClientOutput
     ) -> Int {
+        guard !instructions.isEmpty else { return 0 }
         var taken = 0
         while taken < instructions.count {
             let shard = topology.slots.route(instructions[taken].id)

@@ -3,7 +3,9 @@ import SuanpanWire
 
 extension ClientCore {
     /// How long the next `tick` may wait. It may become shorter with every call that changes the client.
-    package var tickInterval: MonotonicTime.Span {
+    ///
+    /// It is `mutating` only so that its caller does not copy the client.
+    package mutating func tickInterval() -> MonotonicTime.Span {
         // A failover ends with a backoff.
         if waitingRequests > 0 || streams.contains(where: { $0.connection == nil && !$0.isOver }) {
             return .milliseconds(1)

@@ -131,9 +131,9 @@ package struct ClientCore {
             connections[index].isDirty = false
             let count = outputs[index].count
             guard count > 0 else { continue }
-            body(connection, outputs[index].take())
+            body(connection, outputs[index].lend())
             // The next flush is likely to be as large as this one.
-            outputs[index].reserve(count + count / 4)
+            if outputs[index].capacity == 0 { outputs[index].reserve(count + count / 4) }
         }
         dirty.removeAll(keepingCapacity: true)
         rotation &+= 1

@@ -146,7 +146,7 @@ package final class ClientDriver: NIOScheduledCallbackHandler {
     /// Sets the timer of the next tick, unless an earlier one is set.
     private func scheduleTick() {
         let interval = delayed.isEmpty ? owner?.tickInterval ?? .seconds(1) : DelayLine.interval
-        let due = tickedAt + min(core.tickInterval, interval)
+        let due = tickedAt + min(core.tickInterval(), interval)
         if let nextTick, nextTick.due <= due { return }
         nextTick?.timer.cancel()
         // Without a pause between ticks, NIO would never poll its sockets.

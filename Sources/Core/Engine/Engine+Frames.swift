@@ -27,7 +27,7 @@ extension Engine {
             context.metrics.malformedFrames += 1
             links.refuseAndClose(connection, error.refusal, "\(error)")
         }
-        if connection.decoder.pendingBytes > 0, connection.frameBegan == nil { connection.frameBegan = self.now }
+        if connection.frameBegan == nil, connection.decoder.pendingBytes > 0 { connection.frameBegan = self.now }
     }
 
     /// Bytes have arrived that may not be decrypted yet. On a narrow link, a record of TLS takes long to arrive whole.
@@ -46,7 +46,16 @@ extension Engine {
     }
 
     /// Returns the bytes that wait to be sent on a connection, and removes them from the queue.
-    package func takeOutput(_ id: ConnectionID) -> [OutputQueue.Part] { links.takeOutput(id) }
+    package func takeOutput(_ id: ConnectionID) -> [OutputQueue.Part] {
+        var parts: [OutputQueue.Part] = []
+        takeOutput(id, into: &parts)
+        return parts
+    }
+
+    /// The same without an allocation: `parts` is empty, and the connection gets its memory.
+    package func takeOutput(_ id: ConnectionID, into parts: inout [OutputQueue.Part]) {
+        links.takeOutput(id, into: &parts)
+    }
 
     /// Whether this node has a connection to a peer. If not, the node tries to connect.
     package func isConnected(to node: NodeID) -> Bool { links.isConnected(to: node) }

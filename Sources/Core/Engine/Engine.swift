@@ -102,18 +102,17 @@ package final class Engine: NodePart {
 
     /// Returns the effects that were collected since the last call.
     package func takeEffects() -> EngineEffects {
-        replicas.runs.drain(to: &context.effects.disk)
-        placement.files.drain(to: &context.effects.disk)
         var taken = EngineEffects()
-        swap(&taken, &context.effects)
+        takeEffects(into: &taken)
         return taken
     }
 
-    /// Takes back effects that were carried out, so that the next effects can use their memory.
-    package func reuse(_ done: consuming EngineEffects) {
-        guard context.effects.isEmpty else { return }
-        done.clear()
-        swap(&context.effects, &done)
+    /// Replaces effects that were carried out by the new ones. The next effects use the memory of the old ones.
+    package func takeEffects(into taken: inout EngineEffects) {
+        taken.clear()
+        swap(&taken, &context.effects)
+        replicas.runs.drain(to: &taken.disk)
+        placement.files.drain(to: &taken.disk)
     }
 
     // MARK: Time
@@ -125,8 +124,10 @@ package final class Engine: NodePart {
     /// - Parameter hasReadSockets: if false, the engine suspects no peer. It only does what is due.
     package func tick(now: MonotonicTime, wall: WallTime, hasReadSockets: Bool = true) {
         observe(now, wall)
-        if let stall = context.stall.tick(now: self.now, hasReadSockets: hasReadSockets), stall >= Limits.minimumTimeout
-        {
+        var watch: OwnStall = context.stall
+        let stall: MonotonicTime.Span? = watch.tick(now: self.now, hasReadSockets: hasReadSockets)
+        context.stall = watch
+        if let stall, stall >= Limits.minimumTimeout {
             context.emit(.nodeStalled, ["milliseconds": "\(Int(stall.milliseconds))"])
         }
         if phase == .starting {

@@ -36,7 +36,8 @@ struct DiskRequests {
 
     /// The operations that a public method has emitted so far. Otherwise empty.
     private var operations: [DiskOperation] = []
-    private var waiting: [UInt64: (waiter: Waiter, lane: DiskOperation.Lane)] = [:]
+    /// Ascending by id.
+    private var waiting: [(id: UInt64, waiter: Waiter, lane: DiskOperation.Lane)] = []
     /// How many operations of the background lane have not completed.
     private var backgroundCount = 0
     /// The id of the next operation.
@@ -52,7 +53,7 @@ struct DiskRequests {
     }
 
     mutating func emit(_ kind: DiskOperation.Kind, _ lane: DiskOperation.Lane, _ waiter: Waiter) {
-        waiting[nextID] = (waiter, lane)
+        waiting.append((nextID, waiter, lane))
         if lane == .background { backgroundCount += 1 }
         operations.append(DiskOperation(id: nextID, lane: lane, kind: kind))
         nextID += 1
@@ -60,10 +61,12 @@ struct DiskRequests {
 
     /// Removes a completed operation. Returns what the log does next, and the lane of the operation.
     mutating func completed(_ id: UInt64) -> (waiter: Waiter, lane: DiskOperation.Lane) {
-        guard let request = waiting.removeValue(forKey: id) else {
+        let position: Int = waiting.partitionPoint { $0.id < id }
+        guard position < waiting.count, waiting[position].id == id else {
             preconditionFailure("operation \(id) completed twice, or was never emitted")
         }
-        if request.lane == .background { backgroundCount -= 1 }
-        return request
+        let (_, waiter, lane) = waiting.remove(at: position)
+        if lane == .background { backgroundCount -= 1 }
+        return (waiter, lane)
     }
 }

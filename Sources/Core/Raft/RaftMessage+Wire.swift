@@ -81,13 +81,12 @@ extension RaftMessage {
         let (kind, flag) = tag
         var flags: UInt8 = flag ? 1 : 0
         if case .heartbeat(let heartbeat) = body, heartbeat.grant != nil { flags |= 2 }
-        writer.u32(UInt32(encodedSize))
-        writer.id(group)
-        writer.u8(kind.rawValue)
-        writer.u8(flags)
-        writer.replica(from)
-        writer.replica(to)
-        writer.id(term)
+        // A tuple is written in one step. Its fields are aligned, so it has no padding.
+        writer.value(
+            (
+                UInt32(encodedSize), group.rawValue, kind.rawValue, flags, from.node.rawValue,
+                from.incarnation.rawValue, to.node.rawValue, to.incarnation.rawValue, term.rawValue
+            ))
         switch body {
         case .preVote(let candidacy), .vote(let candidacy):
             writer.id(candidacy.lastIndex)
@@ -98,18 +97,11 @@ extension RaftMessage {
             writer.u64(all)
         case .allDisksNew(let nonce): writer.u64(nonce.rawValue)
         case .append(let append):
-            writer.u64(append.sequence)
-            writer.id(append.previousIndex)
-            writer.id(append.previousTerm)
-            writer.id(append.commit)
-            writer.u32(UInt32(append.entries.count))
+            let previous: (index: UInt64, term: UInt64) = (append.previousIndex.rawValue, append.previousTerm.rawValue)
+            writer.value((append.sequence, previous, append.commit.rawValue, UInt32(append.entries.count)))
             for entry in append.entries {
-                writer.id(entry.term)
-                writer.u8(entry.kind.rawValue)
-                writer.u8(0)
-                writer.u16(0)
-                writer.u32(UInt32(entry.payload.count))
-                writer.u32(entry.payload.checksum)
+                let payload: (length: UInt32, crc: UInt32) = (UInt32(entry.payload.count), entry.payload.checksum)
+                writer.value((entry.term.rawValue, UInt32(entry.kind.rawValue), payload))
             }
         case .appendReply(let match, let report):
             writer.id(match)
@@ -134,9 +126,7 @@ extension RaftMessage {
     }
 
     private static func encode(_ report: FollowerReport, into writer: inout WireWriter) {
-        writer.u64(report.sequence)
-        writer.id(report.matched)
-        writer.id(report.lastIndex)
+        writer.value((report.sequence, report.matched.rawValue, report.lastIndex.rawValue))
         if let nonce = report.nonce { writer.u64(nonce.rawValue) }
     }
 
@@ -208,6 +198,7 @@ extension RaftMessage {
         }
     }
 
+    @inline(__always)
     private static func number(_ reader: inout WireReader, _ field: StaticString) throws(WireError) -> UInt64 {
         let value = try reader.u64()
         guard value <= maximumNumber else { throw .invalid(field: field, value: value) }

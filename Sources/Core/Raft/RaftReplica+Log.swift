@@ -83,7 +83,8 @@ extension RaftReplica {
         }
         if let first = entries.first {
             if first.index <= log.lastIndex { truncate(from: first.index, &effects) }
-            guard append(Array(entries), &effects) else { return }
+            let new: [RaftEntry] = entries.count == message.entries.count ? message.entries : Array(entries)
+            guard append(new, &effects) else { return }
         }
         matched = max(matched, message.previousIndex + message.entries.count)
         commit(through: min(message.commit, matched), &effects)

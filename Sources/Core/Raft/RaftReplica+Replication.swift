@@ -53,7 +53,9 @@ extension RaftReplica {
             sendHeartbeats(&effects)
             requestSnapshots(&effects)
         }
-        followers.removeAll { $0.departing != nil && now >= $0.departBy }
+        for position in followers.indices.reversed() where followers[position].departing != nil {
+            if now >= followers[position].departBy { followers.remove(at: position) }
+        }
     }
 
     /// Heartbeats leave at multiples of the interval, so that the heartbeats of all groups of a node leave together.

@@ -34,7 +34,7 @@ public struct OutputQueue {
 
     @inlinable
     public mutating func write(_ body: (inout WireWriter) -> Void) {
-        if open.count == 0 { open.reserve(firstBytes) }
+        if open.capacity == 0 { open.reserve(firstBytes) }
         body(&open)
     }
 
@@ -62,18 +62,25 @@ public struct OutputQueue {
 
     /// Returns all parts in their order. Afterwards the queue is empty.
     public mutating func drain() -> [Part] {
-        closeOpen()
-        closedBytes = 0
         var parts: [Part] = []
-        swap(&parts, &closed)
+        drain(into: &parts)
         return parts
+    }
+
+    /// Like `drain()`, but exchanges the parts for the memory of an empty array. Returns the number of their bytes.
+    @discardableResult
+    package mutating func drain(into parts: inout [Part]) -> Int {
+        precondition(parts.isEmpty, "parts that were not sent")
+        closeOpen()
+        swap(&parts, &closed)
+        return exchange(&closedBytes, with: 0)
     }
 
     private mutating func closeOpen() {
         guard open.count > 0 else { return }
         closedBytes += open.count
         firstBytes = min(max(open.count + open.count / 4, firstBytes / 2, 480), 64 << 10)
-        closed.append(.bytes(open.take()))
+        closed.append(.bytes(open.lend()))
     }
 }
 

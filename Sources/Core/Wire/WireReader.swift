@@ -46,12 +46,12 @@ public struct WireReader {
 
     @usableFromInline mutating func advance(_ count: Int) { offset += count }
 
-    @inlinable public mutating func u8() throws(WireError) -> UInt8 { try integer(UInt8.self) }
-    @inlinable public mutating func u16() throws(WireError) -> UInt16 { try integer(UInt16.self) }
-    @inlinable public mutating func u32() throws(WireError) -> UInt32 { try integer(UInt32.self) }
-    @inlinable public mutating func u64() throws(WireError) -> UInt64 { try integer(UInt64.self) }
+    @inlinable @inline(__always) public mutating func u8() throws(WireError) -> UInt8 { try integer(UInt8.self) }
+    @inlinable @inline(__always) public mutating func u16() throws(WireError) -> UInt16 { try integer(UInt16.self) }
+    @inlinable @inline(__always) public mutating func u32() throws(WireError) -> UInt32 { try integer(UInt32.self) }
+    @inlinable @inline(__always) public mutating func u64() throws(WireError) -> UInt64 { try integer(UInt64.self) }
 
-    @inlinable
+    @inlinable @inline(__always)
     public mutating func id<I: Identifier>(_: I.Type = I.self) throws(WireError) -> I {
         I(rawValue: try integer(I.RawValue.self))
     }

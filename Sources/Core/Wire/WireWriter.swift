@@ -9,6 +9,10 @@ public struct WireWriter: ByteSink {
     /// The version of the frames that it writes.
     public var version = ClusterVersion.lowestSpoken
 
+    /// Memory up to this size costs less to fill again than to allocate.
+    private static let smallBytes: Int = 4_096
+    private static let blank: [UInt8] = Array(repeating: 0, count: smallBytes)
+
     public init(reserving capacity: Int = 0) { reserve(capacity) }
 
     @inlinable public var count: Int { filled }
@@ -36,6 +40,14 @@ public struct WireWriter: ByteSink {
         return exchange(&storage, with: [])
     }
 
+    /// Like `take`, but the writer uses a small memory again, unless the caller still has the bytes by then.
+    package mutating func lend() -> [UInt8] {
+        guard storage.capacity <= Self.smallBytes else { return take() }
+        storage.removeLast(storage.count - filled)
+        filled = 0
+        return storage
+    }
+
     /// Keeps only the first `count` bytes, and the memory.
     @inlinable
     public mutating func truncate(to count: Int) {
@@ -49,6 +61,10 @@ public struct WireWriter: ByteSink {
 
     @usableFromInline @inline(never)
     mutating func grow(by count: Int) {
+        if filled + count <= storage.capacity, storage.capacity <= Self.smallBytes {
+            let more: Int = min(max(filled + count, 2 * storage.count), storage.capacity) - storage.count
+            return Self.blank.withUnsafeBufferPointer { storage.append(contentsOf: $0.extracting(..<more)) }
+        }
         let capacity = max(filled + count, 2 * storage.count, 64)
         storage = Array(unsafeUninitializedCapacity: capacity) { memory, size in
             withBytes { UnsafeMutableRawBufferPointer(memory).copyMemory(from: $0) }

@@ -134,6 +134,9 @@ extension SecureConnection {
 
     private func begin() {
         guard phase == .handshaking, deadline == nil, let context else { return }
+        descriptor = try? context.pipeline.syncOperations.withUnsafeTransportIfAvailable(of: NIOBSDSocket.Handle.self) {
+            $0
+        }
         remoteHost = context.remoteAddress?.plainIPAddress ?? "?"
         remoteAddress = "\(remoteHost):\(context.remoteAddress?.port ?? 0)"
         startDeadline(Self.handshakeTimeout, .tls(.handshakeTimeout))

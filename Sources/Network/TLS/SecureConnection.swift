@@ -84,6 +84,8 @@ package final class SecureConnection: ChannelInboundHandler {
     let buffers: TLSBuffers
     var delegate: (any SecureConnectionDelegate)?
     var context: ChannelHandlerContext?
+    /// The channel's socket, which is valid while the channel is active. Asking NIO for it costs more than a system call.
+    var descriptor: NIOBSDSocket.Handle?
     var queue = PlaintextQueue()
     var phase = Phase.handshaking
     var deadline: Scheduled<Void>?
@@ -146,9 +148,7 @@ package final class SecureConnection: ChannelInboundHandler {
     /// 0 if the call fails.
     private func kernelBytes(_ request: UInt) -> Int {
         var bytes: Int32 = 0
-        _ = try? context?.pipeline.syncOperations.withUnsafeTransportIfAvailable(of: NIOBSDSocket.Handle.self) {
-            ioctl($0, request, &bytes)
-        }
+        if let descriptor, context?.channel.isActive == true { _ = ioctl(descriptor, request, &bytes) }
         return Int(bytes)
     }
 

@@ -72,10 +72,10 @@ extension ClearingNode {
         status.backfilledEntries = engine.metrics.backfilledEntries
         status.clock = engine.clock
         status.clockJumpSeconds = engine.clockJumpSeconds
-        status.accepted = engine.metrics.outcomes[Int(Outcome.accepted.rawValue)]
+        status.accepted = engine.distributions.outcomes[Int(Outcome.accepted.rawValue)]
         status.freeBytes = engine.freeBytes
         status.speed = NodeStatus.Speed(
-            commits: .init(engine.metrics.commitTime), syncs: .init(diskStatistics.syncTime),
+            commits: .init(engine.distributions.commitTime), syncs: .init(diskStatistics.syncTime),
             queued: engine.queuedRecords,
             links: engine.roundTrips.map { .init(peer: $0.node.rawValue, roundTripMs: $0.span.milliseconds) })
         status.certificates = ports.certificateReloads

@@ -70,6 +70,9 @@ package final class ClearingNode: NIOScheduledCallbackHandler {
     /// The timer for what waits in the gates.
     var nextRelease: (due: MonotonicTime, timer: Scheduled<Void>)?
     private var iterationIsScheduled = false
+    /// The last effects and the last output of a connection. They are kept for their memory.
+    private var lastEffects: EngineEffects = EngineEffects()
+    private var parts: [OutputQueue.Part] = []
     private var isEnding: Bool { ports.isEnding }
 
     /// - Parameter descriptors: how many files and sockets the process may have open.
@@ -169,9 +172,7 @@ package final class ClearingNode: NIOScheduledCallbackHandler {
         measureLinks(all: false)
         let start = clock.monotonic
         engine.endIteration(now: start, wall: clock.wall)
-        let effects = engine.takeEffects()
-        carryOut(effects)
-        engine.reuse(effects)
+        carryOutEffects(using: &lastEffects)
         if !ports.hasLoadedDisk, engine.isRunning { ports.hasLoadedDisk = true }
         followMap()
         let end = clock.monotonic
@@ -221,12 +222,19 @@ package final class ClearingNode: NIOScheduledCallbackHandler {
         scheduleIteration()
     }
 
+    private func carryOutEffects(using effects: inout EngineEffects) {
+        engine.takeEffects(into: &effects)
+        carryOut(effects)
+    }
+
     private func carryOut(_ effects: EngineEffects) {
         if !effects.disk.isEmpty { disks?.submit(effects.disk) }
         for id in effects.dirty {
-            let parts = engine.takeOutput(id)
-            guard let connection = connections[id] else { continue }
-            connection.send(throughGate(parts, to: id))
+            engine.takeOutput(id, into: &parts)
+            let connection: SecureConnection? = connections[id]
+            connection?.send(throughGate(parts, to: id))
+            parts.removeAll(keepingCapacity: true)
+            guard let connection else { continue }
             connection.flush()
             // Subscribers that read slowly get no more until they have taken this.
             let unsent = connection.queuedBytes + (gates[id]?.unsentBytes(now: clock.monotonic) ?? 0)

@@ -38,6 +38,8 @@ final class WholePath {
     private var wall: WallTime { WallTime(Self.noon + now.rawValue / 1_000) }
     /// The accepted payments of which the payer was notified.
     private var accepted = 0
+    /// What a node keeps for its memory. The engines share it.
+    private var spare: (effects: EngineEffects, parts: [OutputQueue.Part]) = (EngineEffects(), [])
 
     /// Starts three nodes with six shards, adds the population, and subscribes payer and bank.
     init(_ population: Population) {
@@ -113,22 +115,26 @@ final class WholePath {
 
     /// Ends loop iterations until nothing moves any more.
     private func settle() {
+        var (effects, parts) = exchange(&spare, with: (EngineEffects(), []))
+        defer { spare = (effects, parts) }
         var hasMoved = true
         while hasMoved {
             hasMoved = false
             for client in [payer, bank, office] { iterate(client) }
-            for node in engines.indices where iterate(node) { hasMoved = true }
+            for node in engines.indices where iterate(node, &effects, &parts) { hasMoved = true }
         }
     }
 
     /// Returns whether the node had something to do.
-    private func iterate(_ node: Int) -> Bool {
+    private func iterate(_ node: Int, _ effects: inout EngineEffects, _ parts: inout [OutputQueue.Part]) -> Bool {
         let engine = engines[node]
         engine.endIteration(now: now, wall: wall)
-        let effects = engine.takeEffects()
+        engine.takeEffects(into: &effects)
         if let failure = effects.fatal { fatalError("node \(node + 1) has failed: \(failure.text)") }
         for id in effects.dirty {
-            for part in engine.takeOutput(id) {
+            engine.takeOutput(id, into: &parts)
+            defer { parts.removeAll(keepingCapacity: true) }
+            for part in parts {
                 switch part {
                 case .bytes(let bytes): bytes.withUnsafeBytes { deliver($0, to: links[node][id]!) }
                 case .slab(let slab): withExtendedLifetime(slab) { deliver(slab.bytes, to: links[node][id]!) }
@@ -140,9 +146,7 @@ final class WholePath {
             if case .list = operation.kind, engine.isRunning { continue }
             engine.completed(DiskCompletion(id: operation.id, result: Microbenchmark.answer(operation.kind)), now: now)
         }
-        let hasMoved = !effects.isEmpty
-        engine.reuse(effects)
-        return hasMoved
+        return !effects.isEmpty
     }
 
     private func iterate(_ client: Client) {

@@ -149,7 +149,9 @@ struct AuthorisationTests {
         #expect(scenario.decide(request)?.outcome == .reserved)
         cluster.run(milliseconds: 3_000)
         for _ in 0..<2 { #expect(scenario.query(request.id)?.outcome == .debtorTimeout) }
-        let counts = cluster.machines.compactMap { $0.engine?.metrics.outcomes[Int(Outcome.debtorTimeout.rawValue)] }
+        let counts = cluster.machines.compactMap {
+            $0.engine?.distributions.outcomes[Int(Outcome.debtorTimeout.rawValue)]
+        }
         #expect(counts.reduce(0, +) == 1)
     }
 

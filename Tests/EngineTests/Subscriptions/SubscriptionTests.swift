@@ -306,8 +306,8 @@ struct SubscriptionTests {
         #expect(refusal(.participant(me), from: Ordinal(6)) == .cursorAhead)
         let follower = try SnapshotTests.follower(cluster)
         #expect(refusal(.participant(me), from: Ordinal(6), at: follower) == .notLeader)
-        let metrics = try #require(cluster.machine(leader).engine).metrics
-        #expect(metrics.refused[Int(RefusalCode.cursorAhead.rawValue)] == 1)
+        let counts = try #require(cluster.machine(leader).engine).distributions
+        #expect(counts.refused[Int(RefusalCode.cursorAhead.rawValue)] == 1)
     }
 
     @Test("may have only so many subscriptions")

@@ -30,6 +30,8 @@ package struct EngineEffects: Sendable {
     /// An internal error or an unusable data directory. The process prints this text and ends.
     package var fatal: EngineFailure?
 
+    package init() {}
+
     package var isEmpty: Bool {
         disk.isEmpty && dirty.isEmpty && close.isEmpty && abort.isEmpty && events.isEmpty && nodeRequests.isEmpty
             && revocations.isEmpty && fatal == nil

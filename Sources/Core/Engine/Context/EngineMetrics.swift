@@ -33,6 +33,10 @@ package struct EngineMetrics: Sendable {
     package internal(set) var creditBatchesSent: UInt64 = 0
     package internal(set) var notifications: UInt64 = 0
     package internal(set) var expiredFrames: UInt64 = 0
+}
+
+/// The counters of an engine that are divided by a time or by a code.
+package struct EngineDistributions: Sendable {
     package internal(set) var commitTime = DurationHistogram()
     package internal(set) var failoverTime = DurationHistogram()
     /// New decisions by outcome code. A retry only learns of an earlier decision, so it does not count.

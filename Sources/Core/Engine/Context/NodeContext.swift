@@ -15,6 +15,7 @@ final class NodeContext {
     var revocations = RevocationLists.blank
     var phase = Phase.starting
     var metrics = EngineMetrics()
+    var distributions: EngineDistributions = EngineDistributions()
     var effects = EngineEffects()
     var random: SeededRandom
 
@@ -68,7 +69,11 @@ final class NodeContext {
         _ kind: EngineEvent.Kind, of shard: ShardID? = nil, _ details: KeyValuePairs<String, String> = [:],
         severity: EngineEvent.Severity? = nil
     ) {
-        if let counter = kind.counter { metrics[keyPath: counter] += 1 }
+        if let counter = kind.counter {
+            var counted: EngineMetrics = metrics
+            counted[keyPath: counter] += 1
+            metrics = counted
+        }
         kind.rareEvent?.happened()
         effects.events.append(
             EngineEvent(kind: kind, severity: severity ?? kind.definition.severity, shard: shard, details: details))
@@ -85,7 +90,9 @@ final class NodeContext {
     func observe(_ now: MonotonicTime, _ wall: WallTime, newestEntry: () -> WallTime) {
         advance(to: now)
         let leaptBefore = clock.jumpMicros != 0
-        self.wall = clock.read(now: self.now, wall: wall, newestEntry: newestEntry)
+        var read: SteadyClock = clock
+        self.wall = read.read(now: self.now, wall: wall, newestEntry: newestEntry)
+        clock = read
         wallReadAt = self.now
         guard leaptBefore != (clock.jumpMicros != 0) else { return }
         if leaptBefore { return emit(.clockRestored) }

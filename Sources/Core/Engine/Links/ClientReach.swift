@@ -180,7 +180,9 @@ extension Links {
         var lags: [ParticipantID: MonotonicTime.Span] = [:]
         var hasLag = false
         for client in participants {
-            client.delivery.measure(undelivered: { undeliveredBytes(client.id) }, now: now)
+            var delivery: Delivery = client.delivery
+            delivery.measure(undelivered: { undeliveredBytes(client.id) }, now: now)
+            client.delivery = delivery
             if client.delivery.lag > .zero { hasLag = true }
         }
         for client in participants where hasLag {

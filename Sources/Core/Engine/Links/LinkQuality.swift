@@ -33,7 +33,9 @@ extension Links {
         guard context.maySuspect else { return }
         for peer in peers {
             let roundTrip = peer.isConnected ? peer.roundTrip.current(now: now) : nil
-            peer.quality.measure(roundTrip, theirs: peer.heartbeat?.lag ?? .zero, now: now)
+            var quality: LinkQuality = peer.quality
+            quality.measure(roundTrip, theirs: peer.heartbeat?.lag ?? .zero, now: now)
+            peer.quality = quality
         }
         let best = peers.lazy.filter(\.isAlive).map(\.quality.lag.atMost).min()
         for peer in peers {

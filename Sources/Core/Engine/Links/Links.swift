@@ -16,7 +16,7 @@ final class Links: NodePart {
     let topologyDigest: TopologyDigest
     /// `Hello.process` of this node.
     private let process: UInt64
-    private(set) var connections = ConnectionTable()
+    let connections: ConnectionTable = ConnectionTable()
     var clientLimits = ClientLimits()
     var clientReach: ClientReach
     var peers: [Peer]
@@ -74,17 +74,15 @@ final class Links: NodePart {
         sayGoodbye(to: connection)
     }
 
-    /// Returns the bytes that wait to be sent on a connection, and removes them from the queue.
-    func takeOutput(_ id: ConnectionID) -> [OutputQueue.Part] {
-        guard let connection = connections[id] else { return [] }
+    /// Moves the bytes that wait to be sent on a connection into an empty array.
+    func takeOutput(_ id: ConnectionID, into parts: inout [OutputQueue.Part]) {
+        guard let connection = connections[id] else { return }
+        let bytes: Int = connection.output.drain(into: &parts)
         connection.isDirty = false
-        connection.takenBytes += connection.output.byteCount
-        context.metrics.bytesSent += UInt64(connection.output.byteCount)
-        if case .peer = connection.kind { context.metrics.bytesSentToPeers += UInt64(connection.output.byteCount) }
-        let bytes = connection.output.byteCount
-        let parts = connection.output.drain()
+        connection.takenBytes += bytes
         connection.delivery.wrote(bytes: bytes, parts: parts.count)
-        return parts
+        context.metrics.bytesSent += UInt64(bytes)
+        if case .peer = connection.kind { context.metrics.bytesSentToPeers += UInt64(bytes) }
     }
 
     // MARK: Sending
@@ -125,7 +123,7 @@ final class Links: NodePart {
         roundTrip: UInt16 = 0, to requests: some Collection<PendingRequest>
     ) {
         // A decision counts even if its sender has gone, because the sender's retry will not count.
-        if type == .submitReply { context.metrics.count(decisions) }
+        if type == .submitReply { context.distributions.count(decisions) }
         guard let first = requests.first, let connection = connections[first.reply.connection] else { return }
         connection.output.write { writer in
             decisions.withUnsafeBufferPointer { all in
@@ -146,7 +144,7 @@ final class Links: NodePart {
     func refuseAndClose(_ connection: Connection, _ code: RefusalCode, _ message: String, request: UInt64 = 0) {
         guard !connection.isClosing else { return }
         connection.isClosing = true
-        context.metrics.refused[Int(code.rawValue)] += 1
+        context.distributions.refused[Int(code.rawValue)] += 1
         send(Refusal(code, message: message), to: ReplyAddress(connection: connection.id, request: request))
         context.effects.close.append(connection.id)
         noteAbsence(connection, "refused by this node: \(message)")
@@ -159,7 +157,7 @@ final class Links: NodePart {
         _ reply: ReplyAddress, shard: ShardID, _ code: RefusalCode, inDoubt: Bool = false, record: Int? = nil,
         message: String = "", leader: NodeID?
     ) {
-        context.metrics.refused[Int(code.rawValue)] += 1
+        context.distributions.refused[Int(code.rawValue)] += 1
         var refusal = Refusal(code, inDoubt: inDoubt, shard: shard, record: record, message: message)
         if let leader {
             refusal.leader = leader

@@ -20,9 +20,9 @@ final class Peer {
     private(set) var replica: ReplicaID?
     /// Small messages, such as heartbeats and acknowledgements. One frame carries them for all shards.
     private var small = WireWriter()
-    /// Messages with entries. Each gets its own frame.
-    private var large: [RaftMessage] = []
-    private var largeBytes = 0
+    private var smallBytes: Int = 0
+    /// Whether a message was added since the last `writeMessages`.
+    private(set) var hasMessages: Bool = false
     /// The newest reply to a heartbeat of each shard, while the link takes no heartbeats.
     private var lateReplies: [RaftMessage] = []
     private(set) var outflow = Outflow()
@@ -30,7 +30,12 @@ final class Peer {
     var nextSender = 0
     /// The bytes of credits that may still be written to a full link. They are renewed only when entries have room too.
     var creditRoom = 0
-    private(set) var heartbeat: NodeHeartbeat?
+    private(set) var heartbeat: NodeHeartbeat? {
+        didSet { (leads, reportedDelay) = (heartbeat?.leads, heartbeat?.delay ?? .zero) }
+    }
+    /// The parts of `heartbeat` that each credit needs. Reading them there would copy all of it.
+    private(set) var leads: [NodeHeartbeat.Leadership]?
+    private var reportedDelay: MonotonicTime.Span = .zero
     /// The last mark that the peer has sent, also on an earlier connection.
     private(set) var mark = DiskMark.blank
     private(set) var silence = PeerSilence()
@@ -77,7 +82,7 @@ final class Peer {
 
     /// How long a message and its reply take now, as the two nodes have measured it; zero without a connection. It
     /// grows while a large frame arrives at either end, but not while the link is silent.
-    var delay: MonotonicTime.Span { max(ownDelay, heartbeat?.delay ?? .zero) }
+    var delay: MonotonicTime.Span { max(ownDelay, reportedDelay) }
 
     /// What this node has measured of `delay`. Before the first echo, the handshake shows it.
     var ownDelay: MonotonicTime.Span {
@@ -92,13 +97,15 @@ final class Peer {
 
     private var position: Int {
         guard let connection else { return 0 }
-        return connection.takenBytes + connection.output.byteCount + largeBytes + small.count
+        return connection.takenBytes + connection.output.byteCount + smallBytes
     }
 
     /// Call it after the node has reported the unsent bytes, and before anything more is sent.
     func measureOutflow(now: MonotonicTime) {
         guard let connection else { return }
-        outflow.measure(position: connection.takenBytes, unsent: connection.unsentBytes, now: now)
+        var measured: Outflow = outflow
+        measured.measure(position: connection.takenBytes, unsent: connection.unsentBytes, now: now)
+        outflow = measured
         if room > 0 { creditRoom = outflow.limit }
         guard outflow.takesHeartbeats, !lateReplies.isEmpty else { return }
         for reply in exchange(&lateReplies, with: []) { add(reply) }
@@ -123,8 +130,7 @@ final class Peer {
         connection = nil
         replica = nil
         small = WireWriter()
-        large = []
-        largeBytes = 0
+        smallBytes = 0
         lateReplies = []
         heartbeat = nil
         report = nil
@@ -143,35 +149,41 @@ final class Peer {
     // MARK: Raft messages of a loop iteration
 
     func add(_ message: RaftMessage) {
-        guard isConnected else { return }
+        guard let connection else { return }
+        hasMessages = true
         switch message.body {
         case .append(let append) where !append.entries.isEmpty:
-            large.append(message)
-            largeBytes += FrameHeader.size + message.encodedSize
+            Self.write(message, to: &connection.output)
         case .heartbeatReply where !outflow.takesHeartbeats:
             // The next heartbeat may come in another interval without heartbeats, so this reply is not dropped.
             lateReplies.removeAll { $0.group == message.group }
             lateReplies.append(message)
-        case .heartbeat, .heartbeatReply: writeHeartbeat { message.encodeFields(into: &small) }
-        default: message.encodeFields(into: &small)
+        case .heartbeat, .heartbeatReply: writeHeartbeat { addSmall(message) }
+        default: addSmall(message)
         }
     }
 
-    var hasMessages: Bool { !large.isEmpty || small.count > 0 }
+    private func addSmall(_ message: RaftMessage) {
+        message.encodeFields(into: &small)
+        smallBytes += message.encodedSize
+    }
 
-    /// Writes the waiting messages as frames. Messages with entries go first, because the small messages may refer to
-    /// these entries.
+    /// Writes the small messages as a frame. They follow the messages with entries, because they may refer to these.
     func writeMessages(to output: inout OutputQueue) {
-        for message in large {
-            Self.beginFrame(of: message.encodedSize, in: &output)
-            message.encode(into: &output)
-        }
-        if !large.isEmpty { large.removeAll(keepingCapacity: true) }
-        largeBytes = 0
-        guard small.count > 0 else { return }
-        Self.beginFrame(of: small.count, in: &output)
-        output.write(small)
-        small.truncate(to: 0)
+        hasMessages = false
+        if exchange(&smallBytes, with: 0) > 0 { Self.move(&small, to: &output) }
+    }
+
+    private static func move(_ messages: inout WireWriter, to output: inout OutputQueue) {
+        beginFrame(of: messages.count, in: &output)
+        output.write(messages)
+        messages.truncate(to: 0)
+    }
+
+    /// A message with entries gets a frame of its own.
+    private static func write(_ message: RaftMessage, to output: inout OutputQueue) {
+        beginFrame(of: message.encodedSize, in: &output)
+        message.encode(into: &output)
     }
 
     private static func beginFrame(of bytes: Int, in output: inout OutputQueue) {

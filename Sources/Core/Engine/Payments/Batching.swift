@@ -9,7 +9,7 @@ import SuanpanClearingModel
 /// ticks come late is *starved* of CPU time. It also waits for the round before, and so makes fewer and larger rounds.
 ///
 /// Callers that wait for their replies send nothing meanwhile. So a node whose waits gather nothing stops waiting.
-struct Batching {
+final class Batching {
     /// How long the node counts as loaded after two requests have met, and as busy after it has applied an entry.
     private static let memory = MonotonicTime.Span.milliseconds(100)
     /// After so many useless waits in a row, the node does not wait for this long.
@@ -35,14 +35,14 @@ struct Batching {
 
     func isBusy(_ now: MonotonicTime) -> Bool { now < busyUntil }
 
-    mutating func noteWork(_ now: MonotonicTime) { busyUntil = now + Self.memory }
+    func noteWork(_ now: MonotonicTime) { busyUntil = now + Self.memory }
 
     /// Whether this iteration ends a round. Call it once in each.
     ///
     /// - Parameters:
     ///   - records: how many records the node has accepted since its start.
     ///   - undecided: how many of them are undecided now.
-    mutating func endsRound(now: MonotonicTime, isTick: Bool, records: UInt64, undecided: Int) -> Bool {
+    func endsRound(now: MonotonicTime, isTick: Bool, records: UInt64, undecided: Int) -> Bool {
         if records > accepted.iteration {
             noteWork(now)
             acceptedAt = now
@@ -66,7 +66,7 @@ struct Batching {
     }
 
     /// A wait was useless if it has gathered few records, and none in its second half.
-    private mutating func judgeWait(_ now: MonotonicTime, gathered: UInt64) {
+    private func judgeWait(_ now: MonotonicTime, gathered: UInt64) {
         let isUseless = gathered < Limits.tickRecords && (now - acceptedAt) * 2 >= Limits.tickInterval
         uselessWaits = isUseless ? uselessWaits + 1 : 0
         if uselessWaits == Self.uselessLimit {

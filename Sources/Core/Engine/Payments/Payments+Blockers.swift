@@ -123,8 +123,8 @@ extension Payments {
             !shard.ledger.openDays.isEmpty, now < shard.rules.paysUntil, group.mayStamp(in: context),
             stall(of: group) < Limits.slowSync + leader.commitTime * 2, !leader.waitsAfterLoss
         else { return false }
-        return Quorum.outcome(of: group.raft.membership) { $0.node == me.node || links.peer($0.node)?.isAlive == true }
-            == .won
+        let members: Membership = group.raft.inspectMembership()
+        return Quorum.outcome(of: members) { $0.node == me.node || links.peer($0.node)?.isAlive == true } == .won
     }
 
     /// How long a leader has waited for its oldest entry that is not applied.

@@ -43,7 +43,7 @@ final class CreditRouter: NodePart {
             return group.isReady
         }
         let leader = links.leaders[shard].flatMap { links.peer($0.node) }
-        let lead = leader?.heartbeat?.leads.first { $0.shard == shard }
+        let lead = leader?.leads?.first { $0.shard == shard }
         if let leader, lead != nil, isGood(leader) { return lead?.isReady == true && send(message, to: leader) }
         // This node does not hear of an election beyond a cut link. So any replica there may lead.
         let hidden = links.peers.filter { peer in
@@ -56,7 +56,7 @@ final class CreditRouter: NodePart {
         return send(message, to: relays[Int(way % UInt64(relays.count))])
     }
 
-    private func isGood(_ peer: Peer) -> Bool { peer.heartbeat != nil && !peer.quality.isSlow }
+    private func isGood(_ peer: Peer) -> Bool { peer.leads != nil && !peer.quality.isSlow }
 
     /// Credits finish work that is begun, so they have a share of a link that entries keep full. A confirmation always
     /// passes, because only confirmations stop the repeated batches that may fill the link.

@@ -270,7 +270,7 @@ extension Payments {
     ) {
         guard let account = requests[requests.startIndex].account else {
             // The leader has written these records itself.
-            context.metrics.count(decisions)
+            context.distributions.count(decisions)
             return leader.isEndingReservations = false
         }
         leader.replica.queue.add(-decisions.count, to: account)

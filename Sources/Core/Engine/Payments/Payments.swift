@@ -16,7 +16,7 @@ final class Payments: NodePart {
     let router: CreditRouter
     /// Key for the hashes that link credit batches to each other.
     let hashKey: SipHash
-    var batching = Batching()
+    let batching: Batching = Batching()
     /// Whether `tick` was called in this loop iteration.
     private var isTick = false
     let windowWatch: WindowWatch
@@ -51,9 +51,9 @@ final class Payments: NodePart {
 
     /// Replies to the requests of an entry that was just applied, and collects its notifications.
     func entryApplied(_ applied: AppliedEntry, of group: Group) {
-        if applied.entry.kind == .data {
+        if case .data = applied.entry.kind {
             switch group.machine {
-            case .clearing(let shard): publishDecisions(in: applied, of: shard)
+            case .clearing(let shard): publishDecisions(in: applied, of: shard, isLeader: group.isLeader)
             case .directory(let replica):
                 directoryLeader?.reply(to: applied.entry)
                 learn(replica.ledger.windows)
@@ -62,10 +62,10 @@ final class Payments: NodePart {
         if applied.makesReady { beginLeadership(of: group) }
     }
 
-    private func publishDecisions(in applied: AppliedEntry, of shard: ClearingShard) {
+    private func publishDecisions(in applied: AppliedEntry, of shard: ClearingShard, isLeader: Bool) {
         learn(shard.ledger.windowState)
         if !shard.feeds.isEmpty { subscriptions.decided(applied.entry, by: shard) }
-        guard shard.group.isLeader else { return }
+        guard isLeader else { return }
         shard.availability.count(shard.decisions, now: now)
         for correction in shard.ledger.corrections { report(correction, of: shard.shard) }
         guard let leader = leader(of: shard.shard) else { return }
@@ -135,7 +135,9 @@ final class Payments: NodePart {
         switch group.machine {
         case .clearing(let shard):
             precondition(leaderByShard[slot] == nil, "the last leadership of \(group.shard) has not ended")
-            leaderByShard[slot] = ShardLeader(of: shard, context, links, replicas, router)
+            var leaders: [ShardLeader?] = leaderByShard
+            leaders[slot] = ShardLeader(of: shard, context, links, replicas, router)
+            leaderByShard = leaders
             shardLeaders = leaderByShard.compactMap { $0 }
         case .directory(let replica): directoryLeader = DirectoryLeader(of: replica, context, links, replicas)
         }
@@ -144,7 +146,9 @@ final class Payments: NodePart {
     /// Refuses all requests that a leader holds, so that the clients retry at the next leader.
     func endLeadership(of group: Group) {
         if group.shard.isDirectory { directoryLeader.take()?.refuseAll() }
-        leaderByShard[Int(group.shard.rawValue)].take()?.refuseAll()
+        let leader: ShardLeader? = leaderByShard[Int(group.shard.rawValue)]
+        leaderByShard = leaderByShard.map { $0 === leader ? nil : $0 }
+        leader?.refuseAll()
         shardLeaders = leaderByShard.compactMap { $0 }
         queries.failAll(group)
     }

@@ -37,7 +37,7 @@ package final class Newcomer {
 
     private let files = SmallFiles()
     private var effects = EngineEffects()
-    private var connections = ConnectionTable()
+    private let connections: ConnectionTable = ConnectionTable()
     private var identity: ReplicaID?
     private var stored: MapFile?
     /// The map in the file `epoch`, if the disk has data, and has lost its file `map`.

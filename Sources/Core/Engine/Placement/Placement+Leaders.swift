@@ -64,8 +64,7 @@ extension Placement {
     /// A follower is judged strictly: also by what is over, or has only just begun.
     private func assessFollower(_ group: Group, _ members: Membership, areAllPeersQuick: Bool) {
         var handicaps = handicaps(of: group)
-        // A getter that is called on the group's property would copy the whole replica.
-        let (hasLeader, mayCampaign) = replicas.raft(of: group) { raft, _ in (raft.leaderIsLive, raft.mayCampaign) }
+        let (hasLeader, mayCampaign) = group.callRaft { ($0.leaderIsLive, $0.mayCampaign) }
         let hasSlowLinks =
             !areAllPeersQuick && quorumTime(group, members, by: \.quality.lag.lasting) ?? .zero > Lag.harmless
         if hasSlowLinks, now < group.trialEndsAt { group.trialEndsAt = now + Limits.probation }

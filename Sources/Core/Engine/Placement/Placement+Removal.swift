@@ -79,7 +79,7 @@ extension Placement {
         }
         guard !group.isCheckpointing, stateTransfer.isDone(with: group.shard) else { return false }
         replicas.refusePostponed(group)
-        replicas.groups.remove(group)
+        replicas.groups = replicas.groups.with(nil, for: group.shard)
         stateTransfer.backfill.forget(group.shard)
         replicas.runs.stop(group.shard)
         return true

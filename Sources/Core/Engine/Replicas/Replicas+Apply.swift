@@ -33,12 +33,12 @@ extension Replicas {
             else { continue }
             return apply(entry, to: group)
         }
-        guard !group.isReading, !group.lacksState, !group.comparison.isSpliced else { return nil }
+        guard !group.isReading, !group.lacksState, !group.isSpliced else { return nil }
         // A leader refuses payments instead. The entries wait in the log, and not as memtables in memory.
         if group.clearing?.areMemtablesBehind == true, !group.isLeader { return nil }
         // A follower that catches up leaves the rest for the next iteration, so that its node goes on responding.
         guard group.applied < group.commit, group.isLeader || turn.bytes < context.configuration.replayBytes else {
-            if let shard = group.clearing { updateRuns(of: shard) }
+            if let shard = group.clearing, shard.ledger.openMemtableStart != shard.logged.next { updateRuns(of: shard) }
             return nil
         }
         guard let entry = group.raft.entryInPlace(at: group.applied.next) else {

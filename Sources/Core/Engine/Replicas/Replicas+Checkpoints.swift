@@ -36,8 +36,8 @@ extension Replicas {
     /// Writes the waiting checkpoints to disk, as soon as their entries are durable in the own log.
     func writeCheckpoints() {
         for group in groups.all {
-            guard let (head, content) = group.waitingCheckpoint, !group.isCheckpointing,
-                group.raft.durableIndex >= head.index
+            guard let index = group.waitingCheckpoint?.head.index, !group.isCheckpointing,
+                group.raft.durableIndex >= index, let (head, content) = group.waitingCheckpoint
             else { continue }
             group.waitingCheckpoint = nil
             group.isCheckpointing = true

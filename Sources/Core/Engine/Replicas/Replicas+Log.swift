@@ -9,14 +9,19 @@ extension Replicas {
     /// example, the log responds at once if the requested entries are in memory.
     func handleLogEvent() -> Bool {
         guard !logEvents.isEmpty else { return false }
-        let event = logEvents[handledLogEvents]
+        handle(takeNext(of: &logEvents))
+        return true
+    }
+
+    private func takeNext(of events: inout [LogEvent]) -> LogEvent {
+        guard events.count > 1 else { return events.removeLast() }
+        let event = events[handledLogEvents]
         handledLogEvents += 1
-        if handledLogEvents == logEvents.count {
-            logEvents.removeAll(keepingCapacity: true)
+        if handledLogEvents == events.count {
+            events.removeAll(keepingCapacity: true)
             handledLogEvents = 0
         }
-        handle(event)
-        return true
+        return event
     }
 
     private func handle(_ event: LogEvent) {

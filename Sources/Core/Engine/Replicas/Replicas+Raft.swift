@@ -6,15 +6,19 @@ import SuanpanWire
 /// Connects Raft with the log, the network and the state machines.
 extension Replicas {
     /// Calls the Raft replica of a group, and then carries out the effects that the replica returns.
-    @discardableResult
+    @discardableResult @inline(__always)
     func raft<Result>(of group: Group, _ call: (inout RaftReplica, inout [RaftEffect]) -> Result) -> Result {
-        let result = call(&group.raft, &raftEffects.waiting)
-        while !raftEffects.isEmpty {
-            let effects = raftEffects.take()
-            for effect in effects { handle(effect, of: group) }
-            raftEffects.reuse(effects)
-        }
+        var effects: [RaftEffect] = exchange(&spareEffects, with: [])
+        let result = group.callRaft { call(&$0, &effects) }
+        if !effects.isEmpty { handle(&effects, of: group) }
+        spareEffects = effects
         return result
+    }
+
+    /// Moves each effect out of the array. A loop over the array would copy it.
+    private func handle(_ effects: inout [RaftEffect], of group: Group) {
+        effects.withUnsafeMutableBufferPointer { $0.reverse() }
+        while let effect = effects.popLast() { handle(effect, of: group) }
     }
 
     private func handle(_ effect: RaftEffect, of group: Group) {
@@ -111,7 +115,8 @@ extension Replicas {
     }
 
     func tick() {
-        for peer in links.peers where peer.fallsSilent(context.stall, now: now) { suspect(peer) }
+        let stall: OwnStall = context.stall
+        for peer in links.peers where peer.fallsSilent(stall, now: now) { suspect(peer) }
         for peer in links.peers where peer.isConnected { shareRoom(of: peer) }
         let (syncAge, hasStalledDisk) = (persists.age(now: now), persists.hasStalled(now: now))
         for group in groups.all {
@@ -119,7 +124,7 @@ extension Replicas {
             raft(of: group) {
                 $0.syncAge = syncAge
                 $0.hasStalledDisk = hasStalledDisk
-                $0.suspectAfter = context.stall.suspectAfter
+                $0.suspectAfter = stall.suspectAfter
                 $0.tick(now: now, wall: wall, &$1)
             }
             if group.postponed.isDue(now) { refusePostponed(group) }
@@ -133,11 +138,12 @@ extension Replicas {
         var room = peer.room
         for step in groups.all.indices {
             let position = (first + step) % groups.all.count
-            guard groups.all[position].isLeader else { continue }
+            let group: Group = groups.all[position]
+            guard group.isLeader else { continue }
             // With only what is left, a group with small entries would send far less in its turn than the others.
             let share = room > 0 ? max(room, peer.outflow.limit / 2) : 0
-            guard groups.all[position].raft.setRoom(share, for: peer.node) else { continue }
-            raft(of: groups.all[position]) { $0.sendEntries(to: peer.node, room: share, &$1) }
+            guard group.raft.setRoom(share, for: peer.node) else { continue }
+            raft(of: group) { $0.sendEntries(to: peer.node, room: share, &$1) }
             let left = peer.room
             if left < room { peer.nextSender = position + 1 }
             room = left
@@ -173,8 +179,8 @@ extension Replicas {
             }
             guard group.isLeader else { continue }
             // Before its first round trip, a link knows only the longest usual one.
-            let distance: MonotonicTime.Span? = group.raft.fastestQuorum {
-                min(links.peer($0.node)?.quality.shortest ?? .zero, $0.roundTrip)
+            let distance: MonotonicTime.Span? = group.callRaft { raft in
+                raft.fastestQuorum { min(links.peer($0.node)?.quality.shortest ?? .zero, $0.roundTrip) }
             }
             group.quorumRoundTrip = UInt16(clamping: Int(distance?.milliseconds ?? 0))
         }

@@ -10,6 +10,8 @@ struct Horizons {
     /// The highest ordinal that has waited for `horizonDelay`.
     private(set) var due = Ordinal.zero
 
+    var isWaiting: Bool { !waiting.isEmpty }
+
     mutating func note(durable end: Ordinal, now: MonotonicTime, delay: MonotonicTime.Span) {
         if end > waiting.last?.ordinal ?? due { waiting.append((end, now)) }
         while let first = waiting.first, now - first.since >= delay { due = waiting.removeFirst().ordinal }
@@ -23,12 +25,12 @@ extension Replicas {
     private static let itemsPerTick = 16_384
     private static let itemsPerRecord = 8
 
-    /// Lets a shard's sorted runs follow its ledger. Call it in every tick, and after the ledger has changed.
+    /// Lets a shard's sorted runs follow its ledger. Call it from time to time, and when a memtable is full.
     func updateRuns(of shard: ClearingShard) {
-        guard !shard.group.lacksState else { return }
         let group = shard.group
+        guard !group.lacksState else { return }
         let ledger = shard.ledger
-        let newest = ledger.memtables[ledger.memtables.count - 1].from
+        let newest = ledger.openMemtableStart
         // The last condition copies the replica, which is too dear for every call.
         if shard.logged.end != newest || shard.logged.next != newest, group.raft.durableIndex >= shard.logged.nextAt {
             shard.logged = (shard.logged.next, newest, group.applied)
@@ -37,13 +39,19 @@ extension Replicas {
         shard.areRunsBehind = shard.runBacklog >= Limits.runBacklog
         shard.areMemtablesBehind =
             max(shard.idRuns.memtableBacklog, shard.refundRuns.memtableBacklog) >= Limits.runBacklog
-        shard.horizons.note(
-            durable: runs.durableEnd(of: shard.shard), now: now, delay: context.configuration.horizonDelay)
+        let durable: Ordinal = min(shard.idRuns.durableEnd, shard.refundRuns.durableEnd)
+        shard.horizons.note(durable: durable, now: now, delay: context.configuration.horizonDelay)
+        shard.hasRunWork =
+            shard.runBacklog > 0 || shard.idRuns.isBuilding || shard.refundRuns.isBuilding
+            || shard.logged.end != newest || ledger.border < shard.horizons.due || shard.horizons.isWaiting
     }
 
     func tickRuns() {
         for event in runs.takeEvents() { report(event) }
-        for shard in groups.clearing { updateRuns(of: shard) }
+        // Few shards have work. The others only have to notice business days that open or expire, which is not urgent.
+        let visitsAll: Bool = runs.takeChanges() || now - runsVisitedAt >= Limits.heartbeatInterval
+        if visitsAll { runsVisitedAt = now }
+        for shard in groups.clearing where visitsAll || shard.hasRunWork { updateRuns(of: shard) }
         runs.tick(now: now)
         let applied = Int(context.metrics.appliedRecords - runWork.appliedRecords)
         runWork = (

@@ -82,7 +82,7 @@ extension Replicas {
             group.checkpointSegment = log.lastAddress.segment
             group.checkpointDay = context.today
             group.clearing?.queue = Shares(limit: context.configuration.shardQueueRecords)
-            groups.add(group)
+            groups = groups.with(group, for: group.shard)
             haltIfForked(group)
             enterEpoch(group)
             if isOldImage, phase == .starting { self.raft(of: group) { $0.distrustDisk(&$1) } }

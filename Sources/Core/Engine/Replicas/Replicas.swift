@@ -12,6 +12,8 @@ final class Replicas: NodePart {
     let context: NodeContext
     let links: Links
     private var events = Deque<ReplicaEvent>()
+    /// The length of `events`. It is read after every frame, and needs no check of exclusive access.
+    private var eventCount: Int = 0
 
     // The groups.
     var groups: GroupTable
@@ -21,8 +23,8 @@ final class Replicas: NodePart {
     var removals: [(shard: ShardID, begins: LogSequence)] = []
     /// Position of the group with which `checkpointLaggards` continues.
     var nextLaggard = 0
-    /// Effects that the last called Raft replica has returned.
-    var raftEffects = DoubleBuffer<RaftEffect>()
+    /// Always empty. It is kept for its memory.
+    var spareEffects: [RaftEffect] = []
     var persists = PendingPersists()
     /// Limits the old entries that this node sends to learners. The reads wait until it allows them.
     let learnerBudget = CopyBudget()
@@ -58,6 +60,8 @@ final class Replicas: NodePart {
     /// The items that the sorted runs may still sort in this tick, and the applied records for which they got their
     /// share.
     var runWork = (items: 0, appliedRecords: UInt64(0))
+    /// When the sorted runs of all shards were last updated.
+    var runsVisitedAt: MonotonicTime = MonotonicTime(0)
     /// Whether an operation of the sorted runs has completed in this loop iteration.
     private var hasRunProgress = false
 
@@ -78,10 +82,17 @@ final class Replicas: NodePart {
 
     // MARK: Events for the owners above
 
-    func raise(_ event: ReplicaEvent) { events.append(event) }
+    func raise(_ event: ReplicaEvent) {
+        events.append(event)
+        eventCount += 1
+    }
 
     /// The oldest event that was not taken yet.
-    func takeEvent() -> ReplicaEvent? { events.isEmpty ? nil : events.removeFirst() }
+    func takeEvent() -> ReplicaEvent? {
+        guard eventCount > 0 else { return nil }
+        eventCount -= 1
+        return events.removeFirst()
+    }
 
     // MARK: Inputs
 

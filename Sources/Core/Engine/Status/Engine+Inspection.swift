@@ -51,6 +51,7 @@ extension Engine {
     /// enough for every loop iteration.
     package func inspectionStamp(_ position: Int) -> UInt64 {
         let group = replicas.groups.all[position]
+        precondition(group.mirrorsRaft, "shard \(group.shard) has missed a change of its Raft replica")
         let indexes = group.applied.rawValue << 32 ^ group.commit.rawValue ^ UInt64(group.shard.rawValue) << 48
         return group.raft.inspectStamp() ^ (indexes &* 0xBF58_476D_1CE4_E5B9)
     }

@@ -29,18 +29,20 @@ extension Engine {
             ) {
                 engine, page in
                 for outcome in Outcome.allCases {
-                    page.add(engine.metrics.outcomes[Int(outcome.rawValue)], outcome.name)
+                    page.add(engine.distributions.outcomes[Int(outcome.rawValue)], outcome.name)
                 }
             },
             Meter("suanpan_submit_statuses_total", "Replies to submitted records, by status.", by: ["status"]) {
                 engine, page in
                 for status in SubmitStatus.allCases where status != .needsDuplicateCheck {
-                    page.add(engine.metrics.statuses[Int(status.rawValue)], "\(status)")
+                    page.add(engine.distributions.statuses[Int(status.rawValue)], "\(status)")
                 }
             },
             Meter("suanpan_refusals_total", "Requests and connections refused before the log.", by: ["reason"]) {
                 engine, page in
-                for code in RefusalCode.allCases { page.add(engine.metrics.refused[Int(code.rawValue)], code.name) }
+                for code in RefusalCode.allCases {
+                    page.add(engine.distributions.refused[Int(code.rawValue)], code.name)
+                }
             },
             Meter("suanpan_duplicate_checks_total", "Originals read for a duplicate check.", \.metrics.duplicateChecks),
             Meter(
@@ -179,7 +181,7 @@ extension Engine {
             },
             Meter(
                 "suanpan_replicas_held", "Replicas that this node has, learners included.",
-                \.replicas.groups.all.count),
+                { $0.replicas.groups.all.count }),
             .ofShard("suanpan_shard_learner", "1 where this replica is a learner.") { $0.isLearner($1) ? 1 : 0 },
             Meter(
                 "suanpan_node_state",
@@ -220,11 +222,11 @@ extension Engine {
             Meter("suanpan_elections_won_total", "Times a replica of this node became leader.", \.metrics.elections),
             .histogram(
                 "suanpan_commit_seconds", "Commit latency: from closing an entry to applying it, on its leader.",
-                \.metrics.commitTime),
+                \.distributions.commitTime),
             .histogram(
                 "suanpan_failover_seconds",
                 "Failover time of a shard: from the old leader's last message until this node was ready to lead.",
-                \.metrics.failoverTime),
+                \.distributions.failoverTime),
             .ofShard("suanpan_shard_leader", "1 where this node leads the shard.") { $1.isLeader ? 1 : 0 },
             .ofShard("suanpan_shard_term", "Raft term.") { $1.raft.term.rawValue },
             .ofShard("suanpan_shard_commit_index", "Commit index.") { $1.commit.rawValue },
@@ -323,6 +325,6 @@ extension Meter<Engine> {
 
 extension ClearingShard {
     fileprivate var unconfirmedBatchCount: Int {
-        (1...ledger.shardCount).reduce(0) { $0 + ledger.unconfirmedBatches(to: ShardID(UInt16($1))).count }
+        ledger.outgoing.reduce(0) { $0 + $1.unconfirmed.count }
     }
 }

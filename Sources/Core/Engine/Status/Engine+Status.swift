@@ -1,4 +1,5 @@
 import SuanpanClearingModel
+import SuanpanLedger
 import SuanpanLogStore
 import SuanpanWire
 
@@ -242,9 +243,9 @@ extension Engine {
         var status = NodeStatus.Windows(
             ledger.windowState, closed: ledger.closedThrough, waitsFor: ledger.awaitedShards,
             halted: payments.stoppedCredits(of: clearing))
-        status.unconfirmedFrom = (1...ledger.shardCount).compactMap {
-            ledger.unconfirmedBatches(to: ShardID(UInt16($0))).first?.sourceIndex.rawValue
-        }.min()
+        let streams: [OutgoingCreditStream] = ledger.outgoing
+        status.unconfirmedFrom = streams.indices.lazy.filter { !streams[$0].unconfirmed.isEmpty }
+            .map { streams[$0].unconfirmed[0].sourceIndex.rawValue }.min()
         return status
     }
 
@@ -255,6 +256,7 @@ extension Engine {
     /// The number of `map`, without a copy of the map.
     package var mapNumber: UInt64 { context.map.number }
     package var metrics: EngineMetrics { context.metrics }
+    package var distributions: EngineDistributions { context.distributions }
     package var scrubber: Scrubber { replicas.scrubber }
     package var freeBytes: UInt64? { replicas.freeBytes }
     package var forks: [ClusterMap.Fork] { replicas.forks }

@@ -32,6 +32,12 @@ struct LookAhead {
     @inline(__always)
     func advance(to slot: Int, _ context: RecordContext, _ reservations: ReservationTable) {
         guard (slot &- range.lowerBound) % Self.group == 0 else { return }
+        guard range.count > Self.group else {
+            // No decision could hide the wait for the memory of so few records.
+            for slot in range { self[slot] = context.fingerprint.key(RecordView(slot, of: records).id) }
+            for slot in range { index.prefetch(self[slot].fingerprint) }
+            return
+        }
         if slot == range.lowerBound {
             for before in -4..<0 { step(from: slot + before * Self.group, context, reservations) }
         }

@@ -65,10 +65,10 @@ package enum EntrySection: Hashable, Sendable {
 
     /// Checks whether the body of a section is valid. A credit batch is neither copied nor hashed.
     static func check(type: SectionType, body: UnsafeRawBufferPointer) throws(WireError) {
-        if type == .creditBatch {
-            _ = try CreditBatch.check(body)
-        } else {
-            _ = try EntrySection(type: type, body: body, key: SipHash(key0: 0, key1: 0))
+        switch type {
+        case .creditBatch: _ = try CreditBatch.check(body)
+        case .creditConfirmation: _ = try CreditConfirmation.decode(body)
+        default: _ = try EntrySection(type: type, body: body, key: SipHash(key0: 0, key1: 0))
         }
     }
 }
@@ -121,6 +121,7 @@ package struct EntryView {
         }
         if group == .directory, header.recordCount > 0 { throw .tooManyRecords(header.recordCount) }
         let view = EntryView(header: header, payload: payload)
+        guard header.sectionBytes + header.sectionCount + header.factCount > 0 else { return view }
         let error = view.walk { type, body throws(WireError) in
             guard type.belongs(to: group) else { throw .invalid(field: "section type", value: UInt64(type.rawValue)) }
             try EntrySection.check(type: type, body: body)
@@ -143,11 +144,16 @@ package struct EntryView {
     /// All sections in their order. `key` is the cluster's key for the hashes of credit batches.
     package func sections(key: SipHash) -> [EntrySection] {
         var sections: [EntrySection] = []
-        let error = walk { type, body throws(WireError) in
+        forEachSection { type, body throws(WireError) in
             sections.append(try EntrySection(type: type, body: body, key: key))
         }
-        precondition(error == nil, "sections are checked before they are read")
         return sections
+    }
+
+    func forEachSection(_ body: (SectionType, UnsafeRawBufferPointer) throws(WireError) -> Void) {
+        if header.sectionCount > 0, walk(body) != nil {
+            preconditionFailure("sections are checked before they are read")
+        }
     }
 
     /// Calls `body` for each section, and stops at the first error.

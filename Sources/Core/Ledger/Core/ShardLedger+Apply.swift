@@ -30,12 +30,12 @@ extension ShardLedger {
         appliedTerm = term
         lastLedgerTime = header.ledgerTime
         appliedBytes += UInt64(payload.count)
-        corrections.removeAll()
+        if !corrections.isEmpty { corrections = [] }
         respondedSample.removeAll(keepingCapacity: true)
 
         if header.timeShift != 0 { shiftTimeouts(by: header.timeShift) }
         enter(header.windows)
-        for section in view.sections(key: hashKey) { apply(section) }
+        view.forEachSection(apply)
         closeAndSettle()
         applyRecords(view, decisions: &decisions)
         nextOrdinal = nextOrdinal + header.recordCount
@@ -52,12 +52,13 @@ extension ShardLedger {
         withExtendedLifetime(payload) { apply(payload.bytes, index: index, term: term, decisions: &decisions) }
     }
 
-    private func apply(_ section: EntrySection) {
-        switch section {
-        case .creditBatch(let batch): apply(batch)
-        case .creditConfirmation(let confirmation): apply(confirmation)
-        case .directoryUpdate(let update): apply(update)
-        case .marker(let marker): apply(marker)
+    /// An entry may have hundreds of credit sections, so they do not go through an `EntrySection`.
+    private func apply(_ type: SectionType, _ body: UnsafeRawBufferPointer) throws(WireError) {
+        switch type {
+        case .creditBatch: apply(try CreditBatch(decoding: body, key: hashKey))
+        case .creditConfirmation: apply(try CreditConfirmation.decode(body))
+        case .directoryUpdate: apply(try DirectoryUpdate.decode(body))
+        case .openDay, .closeDay, .reopen: apply(try Marker(type: type, body: body))
         case .directoryChange, .secret, .windowOperation, .clusterMap, .epochBegins:
             preconditionFailure("a section of the directory in a clearing shard's log")
         }
@@ -111,22 +112,23 @@ extension ShardLedger {
         case .reopen(let reason): epochStarts[epochStarts.count - 1].reopened |= reason.rawValue
         case .openDay(let day):
             let ordinals = nextOrdinal..<Ordinal(Ordinal.count)
-            days.append(Day(day, openedAt: appliedIndex, ordinals: ordinals, cells: options.ceilings, secret: secret))
+            let opened = Day(day, openedAt: appliedIndex, ordinals: ordinals, cells: options.ceilings, secret: secret)
+            days = days + [opened]
             newestDay = day
             products.dayOpened(day, at: nextOrdinal)
         case .closeDay(let day):
             RareEvent.dayClosed.happened()
-            let closed = days.remove(at: days.firstIndex(where: { $0.day == day })!)
+            let closed = days.first { $0.day == day }!
+            days = days.filter { $0 !== closed }
             closed.ordinals = closed.ordinals.lowerBound..<nextOrdinal
             closed.ceilings = Ceilings(count: 0, factor: 1)
             closed.caps = CapUsage(secret)
-            closedDays.append(closed)
-            closedDays.sort { $0.day < $1.day }
+            closedDays = (closedDays + [closed]).sorted { $0.day < $1.day }
             // The statements of a window are made from the days of its payments.
             while closedDays.count > options.retainedClosedDays, closedDays[0].lastWindow <= windowState.settled {
                 // A reservation keeps an earlier day open. `isExpired` needs the kept days without a gap.
                 if let open = days.first, open.day < closedDays[0].day { break }
-                closedDays.removeFirst()
+                closedDays = Array(closedDays.dropFirst())
             }
         }
     }

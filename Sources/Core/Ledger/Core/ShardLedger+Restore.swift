@@ -126,7 +126,7 @@ extension ShardLedger {
                 else { throw .invalid(field: "daily sum", value: used) }
                 day.caps.sums.add(used, holder: permission, debtor: debtor)
             }
-            if isClosed { closedDays.append(day) } else { days.append(day) }
+            if isClosed { closedDays = closedDays + [day] } else { days = days + [day] }
         }
         return retained
     }

@@ -63,49 +63,49 @@ package final class ShardLedger {
     /// Key for the hashes of credit batches and states.
     package let hashKey: SipHash
     /// The cluster's secret, from the first page of the directory that had it. Before that, no business day opens.
-    package private(set) var secret = ClusterSecret.none
+    @PrivateStorage package private(set) var secret = ClusterSecret.none
     /// Computes the fingerprints of ids. It is valid only after the shard has the secret.
-    package private(set) var fingerprint: Fingerprint
+    @PrivateStorage package private(set) var fingerprint: Fingerprint
 
     // Position in the log
-    package internal(set) var appliedIndex = LogIndex.zero
-    package internal(set) var appliedTerm = Term.zero
+    @PrivateStorage package internal(set) var appliedIndex = LogIndex.zero
+    @PrivateStorage package internal(set) var appliedTerm = Term.zero
     /// The version in the header of the last entry.
-    package internal(set) var clusterVersion = ClusterVersion.first
-    package internal(set) var lastLedgerTime = WallTime.zero
-    package internal(set) var nextOrdinal = Ordinal.zero
+    @PrivateStorage package internal(set) var clusterVersion = ClusterVersion.first
+    @PrivateStorage package internal(set) var lastLedgerTime = WallTime.zero
+    @PrivateStorage package internal(set) var nextOrdinal = Ordinal.zero
     /// Size of all entries that were ever applied, in bytes.
-    package internal(set) var appliedBytes: UInt64 = 0
-    package internal(set) var checkpointedBytes: UInt64 = 0
+    @PrivateStorage package internal(set) var appliedBytes: UInt64 = 0
+    @PrivateStorage package internal(set) var checkpointedBytes: UInt64 = 0
     /// About every 16th request to which the last entry had a response. This is no part of the state.
     package internal(set) var respondedSample: [Ordinal] = []
     /// A hash over all applied entries and their decisions. Each entry adds to the hash of the entries before. Two
     /// replicas that have applied the same index can compare their ledgers with this hash at almost no cost.
-    package internal(set) var runningHash: UInt64 = 0
+    @PrivateStorage package internal(set) var runningHash: UInt64 = 0
     /// The start of every epoch after 0 in which this shard has an entry, ascending.
     package internal(set) var epochStarts: [EpochStart] = []
 
     // Directory
-    package internal(set) var calendar: ClearingCalendar
+    @PrivateStorage package internal(set) var calendar: ClearingCalendar
     /// The shard knows all changes of the directory up to this version.
-    package internal(set) var directoryVersion = DirectoryVersion.zero
+    @PrivateStorage package internal(set) var directoryVersion = DirectoryVersion.zero
     /// The next page of changes must start after this version. Above `directoryVersion` while more pages are to come.
-    package internal(set) var directoryCursor = DirectoryVersion.zero
+    @PrivateStorage package internal(set) var directoryCursor = DirectoryVersion.zero
     /// The newest version that any page has named. What changed between a page's end and this version comes later.
     /// The shard has the calendar of this version.
-    package internal(set) var newestDirectory = DirectoryVersion.zero
+    @PrivateStorage package internal(set) var newestDirectory = DirectoryVersion.zero
     let accounts = AccountTable()
     let permissions = PermissionTable()
     let blocks = BlockTable()
 
     // Windows
     /// The windows in the header of the last entry.
-    package internal(set) var windowState = WindowState.first
+    @PrivateStorage package internal(set) var windowState = WindowState.first
     /// The last closed window; 0 = none.
-    package internal(set) var closedThrough = WindowID.zero
+    @PrivateStorage package internal(set) var closedThrough = WindowID.zero
     /// The last window whose settlement this shard has applied to the settled balances; 0 = none. It is behind
     /// `windowState.settled` while a settled window is not closed here.
-    package internal(set) var settledThrough = WindowID.zero
+    @PrivateStorage package internal(set) var settledThrough = WindowID.zero
     /// The positions in the open window. The row number is the account slot.
     let positions = Storage(repeating: Position(), count: 0)
     /// All windows between `settledThrough` and the open one, ascending.
@@ -121,9 +121,9 @@ package final class ShardLedger {
 
     // The index: see ShardLedger+Index.swift
     /// The horizon in the header of the last entry.
-    package internal(set) var horizon = Ordinal.zero
+    @PrivateStorage package internal(set) var horizon = Ordinal.zero
     /// The memtables in ascending order, without a gap. The last one is open.
-    package internal(set) var memtables = [Memtable(from: .zero, digest: 0, ceilings: nil)]
+    @PrivateStorage package internal(set) var memtables = [Memtable(from: .zero, digest: 0, ceilings: nil)]
     /// The reserved slots, and the final slots of the memtables.
     let index = IndexPartition()
 
@@ -136,12 +136,12 @@ package final class ShardLedger {
     // Credits
     let openCredits: OpenCredits
     /// The position in these arrays is the number of the other shard.
-    var outgoing: [OutgoingCreditStream]
-    var incoming: [IncomingCreditStream]
+    package internal(set) var outgoing: [OutgoingCreditStream]
+    package internal(set) var incoming: [IncomingCreditStream]
     /// What this shard has put into batches for each participant of another shard, by `AccountRow.cell`.
     var sent = CreditSums()
     /// What the totals of other shards have changed in the last entry. They are not part of the state.
-    package internal(set) var corrections: [CreditCorrection] = []
+    @PrivateStorage package internal(set) var corrections: [CreditCorrection] = []
 
     /// Numbers of sections that changed nothing since the process started. They are not part of the state.
     package internal(set) var ignored = (batches: 0, confirmations: 0, updates: 0, markers: 0)
@@ -164,7 +164,7 @@ package final class ShardLedger {
         hashKey = SipHash(cluster: cluster)
         reservations = ReservationTable(capacity: options.reservations, rowsPerBucket: options.reservationsPerBucket)
         products = ProductState(options.products)
-        openCredits = OpenCredits(shardCount: shardCount, window: windowState.open)
+        openCredits = OpenCredits(shardCount: shardCount, window: WindowState.first.open)
         outgoing = Array(repeating: OutgoingCreditStream(), count: shardCount + 1)
         incoming = Array(repeating: IncomingCreditStream(), count: shardCount + 1)
     }

@@ -78,7 +78,7 @@ package struct CreditBatch: Hashable, Sendable {
         lines: [CreditLine], key: SipHash, version: ClusterVersion = .first
     ) {
         precondition(lines.count <= Self.maximumLines, "a batch has at most \(Self.maximumLines) lines")
-        var writer = WireWriter(reserving: Self.headerSize + lines.count * CreditLine.size)
+        var writer = SlabBuilder(capacity: Self.headerSize + lines.count * CreditLine.size)
         writer.id(source)
         writer.id(destination)
         writer.u16(UInt16(lines.count))
@@ -90,8 +90,8 @@ package struct CreditBatch: Hashable, Sendable {
         writer.u64(previousHash)
         writer.id(window)
         writer.id(completeThrough)
-        lines.withUnsafeBytes { writer.raw($0) }
-        bytes = Slab(writer)
+        lines.withUnsafeBytes { writer.append($0) }
+        bytes = writer.seal()
         hash = key.hash(bytes)
         self.source = source
         self.destination = destination

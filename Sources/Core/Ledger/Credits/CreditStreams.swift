@@ -62,11 +62,11 @@ package enum BatchAdmission: Hashable, Sendable {
     case wrongDestination
 }
 
-struct OutgoingCreditStream {
-    var last = CreditCursor.start
-    var confirmed = CreditCursor.start
+package struct OutgoingCreditStream {
+    package internal(set) var last = CreditCursor.start
+    package internal(set) var confirmed = CreditCursor.start
     /// Closed batches that are not confirmed yet, oldest first. There are at most `Limits.maximumUnconfirmedBatches`.
-    var unconfirmed: [CreditBatch] = []
+    package internal(set) var unconfirmed: [CreditBatch] = []
     /// Credits of earlier windows that are in no batch yet, oldest window first. In a new epoch, the credits of each
     /// batch that is sent again come before them.
     var waiting: [[OpenCredit]] = []
@@ -88,8 +88,8 @@ struct OutgoingCreditStream {
     }
 }
 
-struct IncomingCreditStream {
-    var cursor = CreditCursor.start
+package struct IncomingCreditStream {
+    package internal(set) var cursor = CreditCursor.start
     /// No credits of this window, or of earlier windows, follow.
     var completeThrough = WindowID.zero
     /// In a new epoch: the source has reported its totals of all participants up to this one.

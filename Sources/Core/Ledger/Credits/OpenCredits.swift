@@ -77,6 +77,8 @@ final class OpenCredits {
     /// For each destination: the cell after its last one. A multiple of 64 means that its last block is full.
     private var nextCell: [Int]
     var window: WindowID
+    /// Always empty. It is kept for its memory.
+    private var spare: [OpenCredit] = []
 
     init(shardCount: Int, window: WindowID) {
         lineCounts = Storage(repeating: 0, count: shardCount + 1)
@@ -125,7 +127,7 @@ final class OpenCredits {
     /// The open credits to a destination, in the order of a batch: ascending by participant.
     /// - Parameter removing: whether the cells are empty afterwards.
     func credits(to destination: Int, _ accounts: AccountTable, removing: Bool = false) -> [OpenCredit] {
-        var credits: [OpenCredit] = []
+        var credits: [OpenCredit] = exchange(&spare, with: [])
         credits.reserveCapacity(Int(lineCounts[destination]))
         var isSorted = true
         for word in blocks[destination] {
@@ -152,6 +154,7 @@ final class OpenCredits {
         var credits = credits(to: destination, accounts, removing: true)
         let lines = credits.takeLines()
         for credit in credits { _ = put(credit, account: accounts.rows[accounts.slot(of: credit.participant)!]) }
+        if credits.isEmpty { spare = credits }
         return lines
     }
 }

@@ -24,28 +24,26 @@ import SuanpanClearingModel
 extension ShardLedger {
     /// Whether a flush mark would close a batch now, also one without lines after a cut-off. If so, the leader sets a
     /// flush mark as soon as `Limits.flushInterval` has passed since the last one.
-    package var hasClosableCredits: Bool { (1...shardCount).contains { owesBatch(to: $0) && hasRoom(to: $0) } }
+    package var hasClosableCredits: Bool { closableDestination(from: 1) != nil }
 
     /// Whether any credits are in no batch yet. This includes credits for which no batch can be closed now.
-    package var hasOpenCredits: Bool { (1...shardCount).contains { hasOpenLines(to: $0) } }
-
-    private func hasOpenLines(to destination: Int) -> Bool {
-        openCredits.lineCounts[destination] > 0 || !outgoing[destination].waiting.isEmpty
+    package var hasOpenCredits: Bool {
+        let streams: [OutgoingCreditStream] = outgoing
+        return (1...shardCount).contains { openCredits.lineCounts[$0] > 0 || !streams[$0].waiting.isEmpty }
     }
 
-    /// Whether there is something to send to the destination: credits, totals, or the end of an earlier window.
-    private func owesBatch(to destination: Int) -> Bool {
-        if hasOpenLines(to: destination) || owesTotals(to: destination) { return true }
-        return destination != Int(shard.rawValue) && outgoing[destination].completeThrough.next < windowState.open
-    }
-
-    private func owesTotals(to destination: Int) -> Bool { outgoing[destination].notifiedThrough < .highest }
-
-    /// Whether a flush mark may close another batch for this destination. This function is not a property of
-    /// `OutgoingCreditStream`, because each call would then copy the whole stream.
-    private func hasRoom(to destination: Int) -> Bool {
-        outgoing[destination].halt == .running
-            && outgoing[destination].unconfirmed.count < Limits.maximumUnconfirmedBatches
+    /// The first destination from this one on that has room for another batch, and is owed one: with credits, with
+    /// totals, or with the end of an earlier window.
+    private func closableDestination(from first: Int) -> Int? {
+        let streams: [OutgoingCreditStream] = outgoing
+        return (first...shardCount).first { other in
+            let isOwed: Bool =
+                openCredits.lineCounts[other] > 0 || !streams[other].waiting.isEmpty
+                || streams[other].notifiedThrough < .highest
+                || other != Int(shard.rawValue) && streams[other].completeThrough.next < windowState.open
+            return isOwed && streams[other].halt == .running
+                && streams[other].unconfirmed.count < Limits.maximumUnconfirmedBatches
+        }
     }
 
     /// Closed batches that the destination has not confirmed, oldest first. A leader sends them again until it does.
@@ -125,27 +123,24 @@ extension ShardLedger {
             ignored.batches += 1
             return
         }
-        let lines = batch.lines
-        if let fault = fault(in: batch, lines) {
+        if let fault = fault(in: batch) {
             incoming[source].halt = fault
             return
         }
-        if batch.isTotals {
-            correct(by: batch, lines)
-        } else {
-            for line in lines { credit(line, from: source, in: batch.window) }
-            incoming[source].completeThrough = batch.completeThrough
-        }
+        if batch.isTotals { correct(by: batch, batch.lines) } else { credit(batch, from: &incoming[source]) }
         incoming[source].cursor = batch.cursor
         mix(batch.hash)
     }
 
-    private func credit(_ line: CreditLine, from source: Int, in window: WindowID) {
-        let slot = accounts.slot(of: line.participant)!
-        let row = Int(accounts.rows[slot].fundsRow)
-        incoming[source].received[row] += line
-        // In a new epoch, the source may send credits of a window that is closed here.
-        book(Int128(line.amount), for: slot, in: max(window, closedThrough.next)) { $0.add(line) }
+    private func credit(_ batch: CreditBatch, from stream: inout IncomingCreditStream) {
+        for position in 0..<batch.lineCount {
+            let line: CreditLine = batch[position]
+            let slot = accounts.slot(of: line.participant)!
+            stream.received[Int(accounts.rows[slot].fundsRow)] += line
+            // In a new epoch, the source may send credits of a window that is closed here.
+            book(Int128(line.amount), for: slot, in: max(batch.window, closedThrough.next)) { $0.add(line) }
+        }
+        stream.completeThrough = batch.completeThrough
     }
 
     /// Adds an amount to the available liquidity of a participant and of its sponsor.
@@ -157,90 +152,103 @@ extension ShardLedger {
 
     /// Why the whole batch is forbidden; `nil` if it is allowed. A batch is forbidden only if its source broke the
     /// rules. Then the stream halts, and the shard continues with everything else.
-    private func fault(in batch: CreditBatch, _ lines: [CreditLine]) -> StreamHalt? {
-        for line in lines {
-            guard let slot = accounts.slot(of: line.participant), accounts.rows[slot].rights & AccountRow.isHome != 0
+    private func fault(in batch: CreditBatch) -> StreamHalt? {
+        for position in 0..<batch.lineCount {
+            guard let slot = accounts.slot(of: batch[position].participant),
+                accounts.rows[slot].rights & AccountRow.isHome != 0
             else { return .unknownCreditor }
         }
         if batch.isTotals { return nil }
         let complete = incoming[Int(batch.source.rawValue)].completeThrough
-        let isLate = !lines.isEmpty && batch.window <= complete
+        let isLate = batch.lineCount > 0 && batch.window <= complete
         return isLate || batch.completeThrough < complete ? .closedWindow : nil
     }
 
     func apply(_ confirmation: CreditConfirmation) {
         let destination = Int(confirmation.destination.rawValue)
-        let cursor = confirmation.cursor
-        guard confirmation.source == shard, destination <= shardCount, confirmation.destination != shard,
-            outgoing[destination].halt == .running, cursor.number.epoch == epoch
-        else {
+        guard confirmation.source == shard, destination <= shardCount, confirmation.destination != shard else {
             ignored.confirmations += 1
             return
         }
-        if cursor.number > outgoing[destination].last.number {
-            outgoing[destination].halt = .cursorAhead
+        confirm(confirmation.cursor, of: &outgoing[destination])
+    }
+
+    private func confirm(_ cursor: CreditCursor, of stream: inout OutgoingCreditStream) {
+        guard stream.halt == .running, cursor.number.epoch == epoch else {
+            ignored.confirmations += 1
             return
         }
-        if cursor.number <= outgoing[destination].confirmed.number {
-            if cursor.number == outgoing[destination].confirmed.number, cursor != outgoing[destination].confirmed {
-                outgoing[destination].halt = .confirmationMismatch
+        if cursor.number > stream.last.number {
+            stream.halt = .cursorAhead
+            return
+        }
+        if cursor.number <= stream.confirmed.number {
+            if cursor.number == stream.confirmed.number, cursor != stream.confirmed {
+                stream.halt = .confirmationMismatch
             }
             ignored.confirmations += 1
             return
         }
-        let position = Int(cursor.number.rawValue - outgoing[destination].confirmed.number.rawValue) - 1
-        guard outgoing[destination].unconfirmed[position].cursor == cursor else {
-            outgoing[destination].halt = .confirmationMismatch
+        let position = Int(cursor.number.rawValue - stream.confirmed.number.rawValue) - 1
+        guard stream.unconfirmed[position].cursor == cursor else {
+            stream.halt = .confirmationMismatch
             return
         }
-        outgoing[destination].unconfirmed.removeFirst(position + 1)
-        outgoing[destination].confirmed = cursor
+        stream.unconfirmed.removeFirst(position + 1)
+        stream.confirmed = cursor
         mix(cursor.hash)
     }
 
     /// Applies the flush mark: closes batches for every destination that may get another one, in ascending order.
     func closeBatches() {
-        for destination in 1...shardCount {
-            while hasRoom(to: destination), owesBatch(to: destination) { closeBatch(for: destination) }
-            if !hasRoom(to: destination), hasOpenLines(to: destination) { RareEvent.creditWindowFull.happened() }
+        var first: Int = 1
+        while let destination = closableDestination(from: first) {
+            closeBatch(of: &outgoing[destination], for: destination)
+            first = destination
         }
+        if hasOpenCredits { RareEvent.creditWindowFull.happened() }
     }
 
-    private func closeBatch(for destination: Int) {
-        if owesTotals(to: destination) {
-            let (lines, notifiedThrough) = takeTotals(for: destination)
-            close(lines, for: destination, window: .zero, completeThrough: WindowID(notifiedThrough.rawValue))
-            outgoing[destination].notifiedThrough = notifiedThrough
+    private func closeBatch(of stream: inout OutgoingCreditStream, for destination: Int) {
+        if stream.notifiedThrough < .highest {
+            let (lines, notifiedThrough) = takeTotals(for: destination, after: stream.notifiedThrough)
+            close(lines, &stream, destination, window: .zero, completeThrough: WindowID(notifiedThrough.rawValue))
+            stream.notifiedThrough = notifiedThrough
             return
         }
-        let (window, lines) = takeLines(for: destination)
+        let (window, lines) = takeLines(of: &stream, for: destination)
         // Credits of this window, and of later ones, may follow.
-        let next = outgoing[destination].waiting.first?[0].window ?? windowState.open
+        let next = stream.waiting.first?[0].window ?? windowState.open
         let completeThrough = WindowID(next.rawValue - 1)
-        close(lines, for: destination, window: window, completeThrough: completeThrough)
-        outgoing[destination].completeThrough = completeThrough
+        close(lines, &stream, destination, window: window, completeThrough: completeThrough)
+        stream.completeThrough = completeThrough
         for line in lines { sent[Int(accounts.rows[accounts.slot(of: line.participant)!].cell)] += line }
     }
 
-    private func close(_ lines: [CreditLine], for destination: Int, window: WindowID, completeThrough: WindowID) {
-        let last = outgoing[destination].last
+    private func close(
+        _ lines: [CreditLine], _ stream: inout OutgoingCreditStream, _ destination: Int, window: WindowID,
+        completeThrough: WindowID
+    ) {
+        let last = stream.last
         let batch = CreditBatch(
             source: shard, destination: ShardID(UInt16(destination)), number: last.number.next,
             sourceIndex: appliedIndex, sourceTerm: appliedTerm, directoryVersion: directoryCursor,
             previousHash: last.hash, window: window, completeThrough: completeThrough, lines: lines, key: hashKey,
             version: clusterVersion)
-        outgoing[destination].last = batch.cursor
-        outgoing[destination].unconfirmed.append(batch)
+        stream.last = batch.cursor
+        stream.unconfirmed.append(batch)
         mix(batch.hash)
     }
 
     /// Takes lines of the oldest window that has open credits to a destination. There may be none.
-    private func takeLines(for destination: Int) -> (window: WindowID, lines: [CreditLine]) {
-        guard let window = outgoing[destination].waiting.first?[0].window else {
+    private func takeLines(
+        of stream: inout OutgoingCreditStream, for destination: Int
+    ) -> (window: WindowID, lines: [CreditLine]) {
+        guard let window = stream.waiting.first?[0].window else {
             return (windowState.open, openCredits.takeLines(for: destination, accounts))
         }
-        let lines = outgoing[destination].waiting[0].takeLines()
-        if outgoing[destination].waiting[0].isEmpty { outgoing[destination].waiting.removeFirst() }
+        let lines = stream.waiting[0].takeLines()
+        if stream.waiting[0].isEmpty { stream.waiting.removeFirst() }
         return (window, lines)
     }
 

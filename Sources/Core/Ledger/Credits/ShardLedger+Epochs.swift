@@ -70,8 +70,9 @@ extension ShardLedger {
 
 extension ShardLedger {
     /// The lines of the next batch of totals, and the last participant that they cover.
-    func takeTotals(for destination: Int) -> (lines: [CreditLine], notifiedThrough: ParticipantID) {
-        let reported = outgoing[destination].notifiedThrough
+    func takeTotals(
+        for destination: Int, after reported: ParticipantID
+    ) -> (lines: [CreditLine], notifiedThrough: ParticipantID) {
         let totals = sentTotals(to: destination).drop { $0.participant <= reported }
         let lines = totals.prefix(CreditBatch.maximumLines).map { CreditLine($0) }
         return (lines, lines.count < totals.count ? lines[lines.count - 1].participant : .highest)
@@ -131,7 +132,7 @@ extension ShardLedger {
             correction.add(change)
         }
         incoming[source].notifiedThrough = through
-        if correction.participants > 0 { corrections.append(correction) }
+        if correction.participants > 0 { corrections = corrections + [correction] }
     }
 }
 

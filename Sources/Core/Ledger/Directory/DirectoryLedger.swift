@@ -22,9 +22,9 @@ package final class DirectoryLedger {
     package internal(set) var appliedTerm = Term.zero
     /// The version in the header of the last entry.
     package internal(set) var clusterVersion = ClusterVersion.first
-    package internal(set) var lastLedgerTime = WallTime.zero
+    @PrivateStorage package internal(set) var lastLedgerTime = WallTime.zero
     /// Version of the last change.
-    package internal(set) var version = DirectoryVersion.zero
+    @PrivateStorage package internal(set) var version = DirectoryVersion.zero
     /// From the first entry of an epoch until its `epochBegins`: the last version that the directory had before.
     var resyncsAfter: DirectoryVersion?
     /// Number of all commands in the applied entries, including invalid commands.

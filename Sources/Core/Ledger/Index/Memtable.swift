@@ -13,9 +13,9 @@ package final class Memtable {
     package let from: Ordinal
     /// The digest of the index: the sum over the slots and rows of all earlier memtables, and with this one too.
     package let startDigest: UInt64
-    package private(set) var digest: UInt64
+    @PrivateStorage package private(set) var digest: UInt64
     /// The version of the entry with its last record, and so of its sorted runs. 0 while the memtable is open.
-    package internal(set) var version = ClusterVersion.zero
+    @PrivateStorage package internal(set) var version = ClusterVersion.zero
     /// The ceilings of the open days as they were at `from`. `nil` after a restore.
     let ceilings: [BusinessDay: Ceilings]?
 

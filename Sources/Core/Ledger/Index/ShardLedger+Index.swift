@@ -20,6 +20,8 @@ package typealias SortedRunFinder = (SortedRunKind, IndexKey, Range<Ordinal>) ->
 // and the rows of reserved refunds, stay in memory wherever their ordinals are.
 extension ShardLedger {
     package var border: Ordinal { memtables[0].from }
+    /// The end of the last full memtable.
+    package var openMemtableStart: Ordinal { memtables[memtables.count - 1].from }
 
     /// The first ordinal whose slot or row somebody may still need.
     package func firstKept(_ kind: SortedRunKind) -> Ordinal {
@@ -47,7 +49,8 @@ extension ShardLedger {
     /// Moves the border up to `ordinal`, but not beyond the horizon.
     /// - Precondition: this replica's sorted runs are durable up to `ordinal`.
     package func release(below ordinal: Ordinal) {
-        while memtables.count > 1, memtables[1].from <= min(ordinal, horizon) { memtables.removeFirst() }
+        let first: Int = memtables.lastIndex { $0.from <= min(ordinal, horizon) } ?? 0
+        memtables = Array(memtables[first...])
         index.floor = border
     }
 
@@ -55,7 +58,8 @@ extension ShardLedger {
     func beginMemtable(at ordinal: Ordinal) {
         memtables[memtables.count - 1].version = clusterVersion
         let ceilings = Dictionary(uniqueKeysWithValues: days.map { ($0.day, $0.ceilings.copy()) })
-        memtables.append(Memtable(from: ordinal, digest: memtables[memtables.count - 1].digest, ceilings: ceilings))
+        let next = Memtable(from: ordinal, digest: memtables[memtables.count - 1].digest, ceilings: ceilings)
+        memtables = memtables + [next]
     }
 
     /// The outcome codes of the final slots from `range.lowerBound` on, as far as one memtable has them; 0 = the record

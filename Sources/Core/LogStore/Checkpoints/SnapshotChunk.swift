@@ -19,15 +19,13 @@ package struct SnapshotHead: Equatable, Sendable {
         self.chain = chain
     }
 
-    /// Moves index, term and chain past the next entry.
-    package mutating func pass(_ entry: RaftEntry) {
+    /// The chain after the next entry.
+    package static func chain(_ chain: UInt64, with entry: RaftEntry) -> UInt64 {
         func mixed(_ hash: UInt64, _ word: UInt64) -> UInt64 {
             let product = (hash ^ word) &* 0x9E37_79B9_7F4A_7C15
             return product ^ product >> 32
         }
-        index = entry.index
-        term = entry.term
-        chain = mixed(mixed(chain, entry.term.rawValue), UInt64(entry.payload.checksum))
+        return mixed(mixed(chain, entry.term.rawValue), UInt64(entry.payload.checksum))
     }
 }
 

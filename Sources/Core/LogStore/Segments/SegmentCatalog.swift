@@ -37,6 +37,8 @@ struct SegmentCatalog {
     /// The oldest segment is the first, and the active segment is the last.
     private(set) var infos: [SegmentInfo] = []
     private var tables: [UInt64: SegmentTable] = [:]
+    /// The table that `add` fills.
+    private var newestTable: SegmentTable?
     /// The segments whose tables were loaded from disk. The segment that was used last is at the end.
     private var loaded: [UInt64] = []
     /// What `lookUp` waits for, and its latest results. They outlast the table, which another read may push out before
@@ -55,7 +57,8 @@ struct SegmentCatalog {
     mutating func open(_ number: UInt64, size: Int, keepsTable: Bool = true) {
         let highest = Array(repeating: LogIndex.zero, count: shardPositions.count)
         infos.append(SegmentInfo(number: number, size: size, fileSize: size, highest: highest, isSealed: false))
-        if keepsTable { tables[number] = SegmentTable(shardCount: shardPositions.count) }
+        newestTable = keepsTable ? SegmentTable(shardCount: shardPositions.count) : nil
+        tables[number] = newestTable
         if let old = infos.dropLast(recent).last, old.footer != nil, !loaded.contains(old.number) {
             tables[old.number] = nil
         }
@@ -66,7 +69,7 @@ struct SegmentCatalog {
     mutating func add(_ record: RecordHeader, shardPosition: Int, isReadable: Bool = true, last: LogIndex? = nil) {
         let newest = infos.count - 1
         let highest = infos[newest].highest[shardPosition]
-        if isReadable { tables[infos[newest].number]?.add(record, shardPosition: shardPosition) }
+        if isReadable { newestTable?.add(record, shardPosition: shardPosition) }
         if record.isEntry { infos[newest].highest[shardPosition] = max(highest, last ?? record.index) }
         let isPlain =
             record.kind == .hardState || record.kind == .logStart || record.kind == .entry && record.index > highest

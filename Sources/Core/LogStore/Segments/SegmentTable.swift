@@ -18,39 +18,31 @@ final class SegmentTable {
     }
 
     /// Adds the next log record in log order.
-    func add(_ record: RecordHeader, shardPosition: Int) {
-        switch record.kind {
-        case .entry:
-            cut(shardPosition, from: record.index)
-            refs[shardPosition].append(ref(record, shardPosition, after: refs[shardPosition].count))
-        case .repair:
-            let at = position(shardPosition, record.index)
-            if at < refs[shardPosition].count, refs[shardPosition][at].index == record.index {
-                refs[shardPosition][at] = ref(record, shardPosition, after: at)
-            } else {
-                refs[shardPosition].insert(ref(record, shardPosition, after: at), at: at)
-            }
-        case .truncation: cut(shardPosition, from: record.index)
-        case .hardState, .logStart, .lost: break
-        }
-    }
+    func add(_ record: RecordHeader, shardPosition: Int) { Self.add(record, to: &refs[shardPosition]) }
 
-    /// An entry without payments gets the ordinal that comes after the entry before it. So the ordinals are in
-    /// ascending order, and a binary search can use them.
-    private func ref(_ record: RecordHeader, _ shardPosition: Int, after at: Int) -> EntryRef {
+    private static func add(_ record: RecordHeader, to refs: inout [EntryRef]) {
+        if record.kind == .entry || record.kind == .truncation {
+            while let last = refs.last, last.index >= record.index { refs.removeLast() }
+        }
+        guard record.isEntry else { return }
+        let at: Int = record.kind == .entry ? refs.count : refs.partitionPoint { $0.index < record.index }
         var ref = EntryRef(record)
-        if ref.recordCount == 0, at > 0 {
-            ref.firstOrdinal = refs[shardPosition][at - 1].endOrdinal
-        }
-        return ref
-    }
-
-    private func cut(_ shardPosition: Int, from index: LogIndex) {
-        while let last = refs[shardPosition].last, last.index >= index { refs[shardPosition].removeLast() }
+        // An entry without payments gets the ordinal that comes after the entry before it. So the ordinals are in
+        // ascending order, and a binary search can use them.
+        if ref.recordCount == 0, at > 0 { ref.firstOrdinal = refs[at - 1].endOrdinal }
+        if at == refs.count { return refs.append(ref) }
+        if refs[at].index == record.index { refs[at] = ref } else { refs.insert(ref, at: at) }
     }
 
     private func position(_ shardPosition: Int, _ index: LogIndex) -> Int {
-        refs[shardPosition].partitionPoint { $0.index < index }
+        let refs: [EntryRef] = refs[shardPosition]
+        // The indexes seldom have a gap. A search would miss the cache for each shard in each heartbeat.
+        if let last = refs.last, case let guess = refs.count - 1 - (last.index - index), refs.indices.contains(guess),
+            refs[guess].index == index
+        {
+            return guess
+        }
+        return refs.partitionPoint { $0.index < index }
     }
 
     func find(shardPosition: Int, index: LogIndex) -> EntryRef? {

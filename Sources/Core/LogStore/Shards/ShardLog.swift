@@ -93,7 +93,7 @@ struct ShardLog {
 
     /// Updates the log when a staged log record gets its position in a write batch. `header` contains this position.
     /// - Returns: whether the record removed the shard's last hole.
-    mutating func place(_ header: RecordHeader, of record: StagedRecord, in segment: UInt64) -> Bool {
+    mutating func place(_ header: RecordHeader, _ start: (LogStart, keepsSuffix: Bool)?, in segment: UInt64) -> Bool {
         switch header.kind {
         case .entry:
             index.cut(from: header.index)
@@ -112,9 +112,9 @@ struct ShardLog {
             written.fenceTerm = Term(header.previousTerm)
         case .lost: preconditionFailure("a mark of lost records outside of a table")
         case .logStart:
-            guard let start = record.start else { preconditionFailure("a log start without its membership") }
+            guard let (start, keepsSuffix) = start else { preconditionFailure("a log start without its membership") }
             // Committed entries stay readable. Other entries may differ from the entries that the snapshot covers.
-            if !record.keepsSuffix { index.cut(from: written.hard.commit.next) }
+            if !keepsSuffix { index.cut(from: written.hard.commit.next) }
             written.start = start
             written.last = LogIndex(header.extra)
             written.lastTerm = Term(header.previousTerm)

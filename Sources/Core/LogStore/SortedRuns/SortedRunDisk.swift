@@ -42,6 +42,8 @@ final class SortedRunDisk {
     /// The room that the merges in progress need.
     var mergedBytes: UInt64 = 0
     var operations: [DiskOperation] = []
+    /// Whether a set has got, lost or distrusted a run since `SortedRunStore.takeChanges`.
+    var hasChangedSet: Bool = false
     var events: [SortedRunEvent] = []
     var waiting: [UInt64: (DiskCompletion.Result) -> Void] = [:]
     private var nextID = firstID

@@ -35,7 +35,7 @@ package final class SortedRunSet {
     /// All runs, also those beyond the ledger: they count when the replay has reached their end.
     private(set) var runs: [SortedRun] = []
     private var position = Position()
-    private var isChanged = true
+    private var isChanged = true { didSet { if isChanged { disk.hasChangedSet = true } } }
     /// The sorted runs that are sound and belong to the ledger's history, and the kept ordinals that they do not cover.
     /// Both ascend.
     private(set) var sound: [SortedRun] = []
@@ -66,9 +66,9 @@ package final class SortedRunSet {
 
     var end: Ordinal { position.end }
     /// Whether a run is being written.
-    package private(set) var isBuilding = false
+    @PrivateStorage package private(set) var isBuilding = false
     /// The most runs of one level that wait to be merged, or `memtableBacklog` if that is more.
-    package private(set) var backlog = 0
+    @PrivateStorage package private(set) var backlog = 0
     /// The weight of the memtables that wait to be written.
     package var memtableBacklog: Int { unwritten.count * options.memtableWeight }
     package var count: Int { sound.count }
@@ -104,8 +104,7 @@ package final class SortedRunSet {
     func add(_ run: SortedRun) {
         guard level(of: run.name) != nil else { return }
         for old in runs where old.name == run.name { old.isRetired = true }
-        runs.removeAll(where: \.isRetired)
-        runs.append(run)
+        runs = runs.filter { !$0.isRetired } + [run]
         isChanged = true
     }
 
@@ -147,7 +146,15 @@ package final class SortedRunSet {
 
     /// Follows the ledger, and takes over the runs that have become durable. O(1) if nothing has changed.
     func update(_ ledger: ShardLedger, logged: Ordinal, now: MonotonicTime) {
-        for level in builds.indices where isBuilding {
+        if isBuilding { takeFinishedBuilds(now: now) }
+        let current = Position(
+            firstKept: ledger.firstKept(kind), firstFiltered: kind == .ids ? ledger.firstOfOpenDays : .zero,
+            end: ledger.openMemtableStart, logged: logged)
+        if isChanged || current != position { follow(ledger.memtables, at: current) }
+    }
+
+    private func takeFinishedBuilds(now: MonotonicTime) {
+        for level in builds.indices {
             guard let build = builds[level].build else { continue }
             switch build.state {
             case .writing, .finishing: continue
@@ -162,11 +169,9 @@ package final class SortedRunSet {
             builds[level].build = nil
             if level > 0 { disk.mergedBytes -= builds[level].bytes }
         }
-        let memtables = ledger.memtables
-        let current = Position(
-            firstKept: ledger.firstKept(kind), firstFiltered: kind == .ids ? ledger.firstOfOpenDays : .zero,
-            end: memtables[memtables.count - 1].from, logged: logged)
-        guard isChanged || current != position else { return }
+    }
+
+    private func follow(_ memtables: [Memtable], at current: Position) {
         position = current
         isChanged = false
         select(digests: Dictionary(uniqueKeysWithValues: memtables.map { ($0.from, $0.startDigest) }))
@@ -187,10 +192,10 @@ package final class SortedRunSet {
     /// - Parameter digests: the digests of the index that the ledger knows.
     private func select(digests: [Ordinal: UInt64]) {
         var digests = digests
-        runs.sort { ($1.name.to, $0.name.from, $0.name.digest) < ($0.name.to, $1.name.from, $1.name.digest) }
-        sound = []
+        runs = runs.sorted { ($1.name.to, $0.name.from, $0.name.digest) < ($0.name.to, $1.name.from, $1.name.digest) }
+        var sound: [SortedRun] = []
+        var gaps: [Range<Ordinal>] = []
         damaged = []
-        gaps = []
         var covered = end
         for run in runs where run.name.to <= end {
             let name = run.name
@@ -210,12 +215,12 @@ package final class SortedRunSet {
             covered = name.from
         }
         if position.firstKept < covered { gaps.append(position.firstKept..<covered) }
-        sound.reverse()
-        gaps.reverse()
+        self.sound = sound.reversed()
+        self.gaps = gaps.reversed()
         for run in runs where !run.isSound && !run.isRetired && run.name.to <= end {
             if !gaps.contains(where: { $0.overlaps(run.name.ordinals) }) { retire(run) }
         }
-        runs.removeAll(where: \.isRetired)
+        runs = runs.filter { !$0.isRetired }
     }
 
     private func retire(_ run: SortedRun) {

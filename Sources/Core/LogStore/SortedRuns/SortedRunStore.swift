@@ -34,7 +34,7 @@ package final class SortedRunStore {
     private var filterReadCount = 0
     private var filterCheck = (position: 0, due: MonotonicTime(0))
     /// The repair that is in progress.
-    package private(set) var repair: SortedRunRepair?
+    @PrivateStorage package private(set) var repair: SortedRunRepair?
 
     /// - Parameter shards: the clearing shards that may ever have a replica on this node.
     package init(cluster: ClusterID, shards: [ShardID], runRecords: Int, options: Options) {
@@ -81,6 +81,9 @@ package final class SortedRunStore {
         return events
     }
 
+    /// Whether some shard needs an `update` because its runs have changed since the last call.
+    package func takeChanges() -> Bool { exchange(&disk.hasChangedSet, with: false) }
+
     /// Takes the result of an operation. Returns `false` if the operation is the log's.
     package func complete(_ completion: DiskCompletion) -> Bool {
         guard completion.id >= SortedRunDisk.firstID else { return false }
@@ -126,14 +129,8 @@ package final class SortedRunStore {
         guard let shardPosition = shardPositions[ledger.shard] else { return }
         sets[2 * shardPosition].update(ledger, logged: logged, now: now)
         sets[2 * shardPosition + 1].update(ledger, logged: logged, now: now)
-        let end = durableEnd(of: ledger.shard)
+        let end = min(sets[2 * shardPosition].durableEnd, sets[2 * shardPosition + 1].durableEnd)
         if min(end, ledger.horizon) > ledger.border { ledger.release(below: end) }
-    }
-
-    /// Every memtable of the shard below this ordinal is in durable runs.
-    package func durableEnd(of shard: ShardID) -> Ordinal {
-        guard let shardPosition = shardPositions[shard] else { return .zero }
-        return min(sets[2 * shardPosition].durableEnd, sets[2 * shardPosition + 1].durableEnd)
     }
 
     /// Writes and merges runs, until about `items` are handled or all wait for the disk. Returns how many were handled.
@@ -211,6 +208,7 @@ package final class SortedRunStore {
         for set in sets where set.runs.count > set.count {
             due += set.runs.filter { !$0.isSound && $0.name.to <= set.end && $0.repairAfter <= now }
         }
+        guard !due.isEmpty else { return }
         repair = due.min { $0.repairAfter < $1.repairAfter }.map { SortedRunRepair($0, disk: disk) }
     }
 

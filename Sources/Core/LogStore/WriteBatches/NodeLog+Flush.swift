@@ -74,21 +74,24 @@ extension NodeLog {
         var batch = batches.next(flags: flags, at: address, length: length, recordCount: records.count)
         batch.version = active.version
         // The first slab will contain the headers. They are filled in below.
-        var slabs = [Slab.empty]
+        var slabs: [Slab] = []
         slabs.reserveCapacity(records.count + 1)
-        for record in records {
-            batch.shards.insert(record.header.shard)
-            if record.header.kind == .hardState { batch.hardShards.insert(record.header.shard) }
-            if let payload = record.payload, payload.count > 0 { slabs.append(payload) }
+        slabs.append(.empty)
+        for position in records.indices {
+            let header: RecordHeader = records[position].header
+            batch.shards.insert(header.shard)
+            if header.kind == .hardState { batch.hardShards.insert(header.shard) }
         }
         var block = SlabBuilder(capacity: length - payloadBytes)
         batch.encode(into: &block, owner: owner)
         var offset = address.offset + length - payloadBytes
         var filled: [ShardID] = []
-        for record in records {
-            var header = record.header
+        // The loops take single fields, because a copy of a record would count all its references.
+        for position in records.indices {
+            var header = records[position].header
             header.batch = batch.number
-            if let payload = record.payload {
+            if let payload = records[position].payload {
+                if payload.count > 0 { slabs.append(payload) }
                 header.payloadLength = UInt32(payload.count)
                 header.payloadOffset = UInt32(offset)
                 header.payloadChecksum = payload.checksum
@@ -100,7 +103,10 @@ extension NodeLog {
             header.encode(into: &block)
             let shardPosition = shardPosition(header.shard)
             segments.add(header, shardPosition: shardPosition)
-            if logs[shardPosition].place(header, of: record, in: address.segment) { filled.append(header.shard) }
+            let start: (LogStart, keepsSuffix: Bool)? = records[position].start.map {
+                ($0, records[position].keepsSuffix)
+            }
+            if logs[shardPosition].place(header, start, in: address.segment) { filled.append(header.shard) }
         }
         active.append(
             length: length,

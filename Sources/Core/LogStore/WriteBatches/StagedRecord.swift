@@ -8,10 +8,14 @@ struct StagedRecord {
     /// The record's header. The batch adds its own number, and the offset, length and checksum of the payload.
     var header: RecordHeader
     var payload: Slab?
-    var entry: RaftEntry?
     /// The new start of the log, if this is a log start record.
     var start: LogStart?
     var keepsSuffix = false
+
+    var entry: RaftEntry? {
+        guard header.isEntry, let payload else { return nil }
+        return RaftEntry(index: header.index, term: header.term, kind: header.entryKind, payload: payload)
+    }
 
     var bytes: Int { RecordHeader.size + (payload?.count ?? 0) }
 }
@@ -27,7 +31,6 @@ extension StagedRecord {
             header.recordCount = UInt32(ledger.recordCount)
         }
         payload = entry.payload
-        self.entry = entry
     }
 
     /// A log start record. `last` is the last entry of the shard's log.

@@ -209,7 +209,11 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
         _ topology: ClusterTopology, processes: [NodeID: NodeProcess]?, replies: Nodes.Replies<NodeStatus>
     ) -> ClusterStatus {
         let reports = replies.reports
-        let groups = topology.placements.map { group($0, replies: replies) }
+        let views: [ShardID: [View]] = Dictionary(
+            grouping: reports.flatMap { report in report.shards.map { (NodeID(report.node), $0) } },
+            by: { ShardID($0.shard.id) })
+        let groups = topology.placements.map { group($0, views[$0.shard] ?? [], replies: replies) }
+        let groupsByID: [ShardID: Group] = Dictionary(uniqueKeysWithValues: groups.map { ($0.id, $0) })
         var nodes = topology.nodes.map { node -> Node in
             let process = processes?[node.id].flatMap { $0.pid != nil ? $0 : nil }
             let report = try? replies[node.id]?.get()
@@ -233,7 +237,7 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
                 }
             // A shard does not rely on a replica that is arriving, or that it has removed.
             let own = (report?.shards ?? []).filter { shard in
-                let group = groups.first { $0.id == ShardID(shard.id) }
+                let group = groupsByID[ShardID(shard.id)]
                 return group?.leader == nil || group?.replicas.contains(node.id) == true
                     || group?.absent != nil
             }
@@ -241,6 +245,7 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
                 func missing(_ node: NodeStatus?) -> Int {
                     node?.missingEntries.first { $0.shard == shard.id }?.entries ?? 0
                 }
+                guard missing(report) > 0 else { return shard.missingRunRecords != nil }
                 let others = reports.filter { $0.shards.contains { $0.id == shard.id && $0.role != "learner" } }
                 return shard.missingRunRecords != nil || others.contains { missing($0) < missing(report) }
             }.map { ShardID($0.id) }
@@ -275,16 +280,19 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
         if !badLinks.isEmpty { status.badLinks = badLinks }
         let stopped = reports.stoppedCredits
         if !stopped.isEmpty { status.stoppedCredits = stopped.map(\.text) }
-        let blockers = blockers(groups, reports: reports)
+        let blockers = blockers(groups, views, reports: reports)
         if !blockers.isEmpty { status.blockers = blockers }
         status.settledWindow = reports.flatMap(\.shards).compactMap { $0.windows?.settled }.max().map(
             WindowID.init(rawValue:))
         return status
     }
 
-    private static func blockers(_ groups: [Group], reports: [NodeStatus]) -> [Blocked] {
+    /// What one node says about its replica of a shard.
+    private typealias View = (node: NodeID, shard: NodeStatus.Shard)
+
+    private static func blockers(_ groups: [Group], _ views: [ShardID: [View]], reports: [NodeStatus]) -> [Blocked] {
         let reported = groups.flatMap { group -> [(shard: ShardID, blocker: Blocker)] in
-            let view = reports.first { NodeID($0.node) == group.leader }?.shards.first { ShardID($0.id) == group.id }
+            let view = views[group.id]?.first { $0.node == group.leader }?.shard
             return (view?.blockers ?? []).map { (group.id, $0) }
         }
         var found = Blocker.Kind.allCases.flatMap { kind -> [Blocked] in
@@ -306,14 +314,9 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
         return found
     }
 
-    private static func group(_ placement: ShardPlacement, replies: Nodes.Replies<NodeStatus>) -> Group {
-        let reports = replies.reports
-        var views: [(node: NodeID, shard: NodeStatus.Shard)] = []
-        for report in reports {
-            for shard in report.shards where ShardID(shard.id) == placement.shard {
-                views.append((NodeID(report.node), shard))
-            }
-        }
+    private static func group(
+        _ placement: ShardPlacement, _ views: [View], replies: Nodes.Replies<NodeStatus>
+    ) -> Group {
         // A leader that was paused still believes that it leads. So only a leader in the highest term counts.
         let leader = views.filter { $0.shard.isLeader }.max { $0.shard.term < $1.shard.term }
         let term = views.map(\.shard.term).max() ?? 0

@@ -89,14 +89,15 @@ extension Workspace {
 /// The participants of `gateway.yaml`, for those who must leave them alone. Each look costs one system call.
 package final class GatewayParticipants: Sendable {
     private let workspace: Workspace
+    private let path: String
     private let last = Mutex<(stamp: [Int], ids: Set<ParticipantID>)>(([], []))
 
-    package init(_ workspace: Workspace) { self.workspace = workspace }
+    package init(_ workspace: Workspace) { (self.workspace, path) = (workspace, workspace.gatewayPath) }
 
     /// While the file is broken, they stay as they were.
     package var now: Set<ParticipantID> {
         last.withLock { last in
-            let stamp = FileStore.stamp(workspace.gatewayPath)
+            let stamp = FileStore.stamp(path)
             if stamp != last.stamp, let file = try? workspace.gatewayFile() {
                 last.ids = Set(file.participants.map(\.id))
             }

@@ -191,9 +191,7 @@ extension World {
             awaitedCommit = nil
             queue.push(.heal(fault), at: now)
         }
-        let effects = engine.takeEffects()
-        carryOut(effects, of: machine)
-        engine.reuse(effects)
+        carryOut(engine.takeEffects(), of: machine)
         if machine.engine === engine, case let records = engine.metrics.appliedRecords {
             machine.work = (records, now + (records - machine.work.records) * machine.recordTime)
             if machine.work.endsAt - now >= Limits.minimumTimeout.nanoseconds / 1_000 {

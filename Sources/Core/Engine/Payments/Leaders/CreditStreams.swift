@@ -27,6 +27,14 @@ struct OutgoingProgress {
 
     /// The highest batch number whose confirmation has arrived at this leader. It may still wait for this shard's log.
     var arrivedConfirmation: BatchNumber { waitingConfirmation?.cursor.number ?? stagedConfirmation }
+
+    /// All unconfirmed batches have to be sent again.
+    mutating func beginAgain(at target: NodeID?, now: MonotonicTime) {
+        self.target = target
+        waitsSince = now
+        sent = arrivedConfirmation
+        way &+= 1
+    }
 }
 
 /// What a leader remembers in memory about the credits from one other shard.

@@ -5,17 +5,20 @@ import SuanpanLedger
 /// confirms the batch. As the destination, the leader accepts each batch once and confirms the batch after applying it.
 extension ShardLeader {
     /// The first entry of an epoch begins all streams again. Until then a leader leaves them alone.
-    private var streamsCredits: Bool { isReady && ledger.epoch == group.raft.term.epoch }
+    private var streamsCredits: Bool { isReady && ledger.epoch == group.term.epoch }
 
     /// Sends closed batches that the destination's leader has not received yet, and the confirmations that this shard
     /// owes. If a message cannot be sent now, the leader tries again after the next tick.
     func sendCredits() {
         guard mayOweCredits, streamsCredits else { return }
         mayOweCredits = false
-        for destination in 1..<outgoing.count { sendBatches(to: ShardID(UInt16(destination))) }
+        sendBatches(of: ledger.outgoing, &outgoing)
+        sendConfirmations(&incoming)
+    }
+
+    private func sendConfirmations(_ incoming: inout [IncomingProgress]) {
         for source in 1..<incoming.count where incoming[source].owesConfirmation {
-            let shard = ShardID(UInt16(source))
-            guard let confirmation = ledger.confirmation(for: shard) else { continue }
+            guard let confirmation = ledger.confirmation(for: ShardID(UInt16(source))) else { continue }
             // A confirmation includes all earlier ones, so each may take another way.
             if router.deliver(.confirmation(confirmation), way: context.random.next()) {
                 incoming[source].owesConfirmation = false
@@ -23,25 +26,23 @@ extension ShardLeader {
         }
     }
 
-    private func sendBatches(to destination: ShardID) {
-        let slot = Int(destination.rawValue)
-        let last = ledger.lastClosed(to: destination).number
-        let confirmed = ledger.confirmed(by: destination).number
-        guard last > confirmed else { return }
-        let target = links.leaders[destination]?.node
-        if target != outgoing[slot].target || isOverdue(sentAt: outgoing[slot].waitsSince, to: target) {
-            outgoing[slot].waitsSince = now
-            outgoing[slot].target = target
-            outgoing[slot].sent = outgoing[slot].arrivedConfirmation
-            outgoing[slot].way &+= 1
-        }
-        guard last > outgoing[slot].sent else { return }
-        for batch in ledger.unconfirmedBatches(to: destination) where batch.number > outgoing[slot].sent {
-            guard router.deliver(.batch(batch), way: outgoing[slot].way) else { return }
-            if outgoing[slot].sent <= max(confirmed, outgoing[slot].arrivedConfirmation) {
-                outgoing[slot].waitsSince = now
+    private func sendBatches(of streams: [OutgoingCreditStream], _ outgoing: inout [OutgoingProgress]) {
+        let leaders: LeaderTable = links.leaders
+        for slot in 1..<streams.count where streams[slot].last.number > streams[slot].confirmed.number {
+            let target: NodeID? = leaders[ShardID(UInt16(slot))]?.node
+            if target != outgoing[slot].target || isOverdue(sentAt: outgoing[slot].waitsSince, to: target) {
+                outgoing[slot].beginAgain(at: target, now: now)
             }
-            outgoing[slot].sent = batch.number
+            guard streams[slot].last.number > outgoing[slot].sent else { continue }
+            send(streams[slot].unconfirmed, after: streams[slot].confirmed.number, &outgoing[slot])
+        }
+    }
+
+    private func send(_ batches: [CreditBatch], after confirmed: BatchNumber, _ progress: inout OutgoingProgress) {
+        for position in batches.indices where batches[position].number > progress.sent {
+            guard router.deliver(.batch(batches[position]), way: progress.way) else { return }
+            if progress.sent <= max(confirmed, progress.arrivedConfirmation) { progress.waitsSince = now }
+            progress.sent = batches[position].number
             context.metrics.creditBatchesSent += 1
         }
     }
@@ -104,7 +105,7 @@ extension ShardLeader {
     }
 
     func receive(_ update: DirectoryUpdate) {
-        guard isReady, waitingUpdate == nil, update.after == ledger.directoryCursor else { return }
+        guard isReady, !hasWaitingUpdate, update.after == ledger.directoryCursor else { return }
         if ledger.secret != .none, update.secret != .none, update.secret != ledger.secret {
             // The directory has lost what it had decided, and began anew. The shard keeps the secret that it has.
             context.emit(.secretRefused, of: shard, ["action": "suanpan audit"])

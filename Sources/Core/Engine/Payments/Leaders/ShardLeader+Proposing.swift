@@ -1,4 +1,5 @@
 import SuanpanClearingModel
+import SuanpanLedger
 import SuanpanWire
 
 /// How a leader closes its open entry and proposes it to Raft.
@@ -45,7 +46,7 @@ extension ShardLeader {
 
     /// Whether nothing is due but the credits of other shards, which may still find payments to join.
     private func awaitsPayments() -> Bool {
-        open.records == 0 && now - lastProposal < Limits.flushInterval && waitingUpdate == nil && waitingMarkers.isEmpty
+        open.records == 0 && now - lastProposal < Limits.flushInterval && !hasWaitingUpdate && waitingMarkers.isEmpty
             && !isBehind(router.windows) && (now - lastFlush < Limits.flushInterval || !ledger.hasOpenCredits)
     }
 
@@ -61,7 +62,7 @@ extension ShardLeader {
 
     /// Proposes the closed entries, and then the open entry if it is due. Called at the end of every loop iteration.
     func proposeIfDue(endsRound: Bool) {
-        if endsRound, !awaitsPayments(), !outrunsQuorum() { isOpenEntryDue = true }
+        if endsRound, !isOpenEntryDue, !awaitsPayments(), !outrunsQuorum() { isOpenEntryDue = true }
         guard isOpenEntryDue || !closed.isEmpty else { return }
         // The limit for unsynced bytes applies to all shards of the node together.
         guard isReady, replicas.unsyncedBytes < Limits.maximumUnsyncedBytes else { return }
@@ -91,8 +92,11 @@ extension ShardLeader {
             open.flush = true
             lastFlush = now
         }
-        while let marker = waitingMarkers.first, open.builder.add(marker) { waitingMarkers.removeFirst() }
-        if let update = waitingUpdate, update.clusterVersion <= nextVersion, open.builder.add(update) {
+        while let marker = waitingMarkers.first, open.builder.add(marker) {
+            waitingMarkers = Array(waitingMarkers.dropFirst())
+        }
+        if hasWaitingUpdate, let update = waitingUpdate, update.clusterVersion <= nextVersion, open.builder.add(update)
+        {
             waitingUpdate = nil
         }
         // Confirmations are not urgent, because this shard only uses them to forget batches. So they wait until there
@@ -103,18 +107,24 @@ extension ShardLeader {
                 || incoming.contains(where: { !$0.waiting.isEmpty })
                 || (ledger.hasOpenCredits && !ledger.hasClosableCredits)
         else { return }
+        addCredits(&outgoing, &incoming, to: &open.builder)
+    }
+
+    private func addCredits(
+        _ outgoing: inout [OutgoingProgress], _ incoming: inout [IncomingProgress], to builder: inout EntryBuilder
+    ) {
         for destination in 1..<outgoing.count {
             guard let confirmation = outgoing[destination].waitingConfirmation else { continue }
-            guard open.builder.add(confirmation) else { return }
+            guard builder.add(confirmation) else { return }
             outgoing[destination].stagedConfirmation = confirmation.cursor.number
             outgoing[destination].waitingConfirmation = nil
         }
         // Credits must not count before their window is open here too. Otherwise a participant could spend money in one
         // window that it gets in the next one. The entry will name the windows that this node knows, or newer ones.
-        for source in 1..<incoming.count {
+        for source in 1..<incoming.count where !incoming[source].waiting.isEmpty {
             while let batch = incoming[source].waiting.first, batch.version <= nextVersion,
                 batch.directoryVersion <= ledger.directoryVersion,
-                batch.window <= router.windows.open, open.builder.add(batch)
+                batch.window <= router.windows.open, builder.add(batch)
             {
                 incoming[source].waiting.removeFirst()
             }
@@ -123,6 +133,8 @@ extension ShardLeader {
 
     /// Stamps and seals the open entry. The leader proposes the entry as soon as the pipeline has room.
     func close() {
+        var sequence: EntrySequence = sequence
+        defer { self.sequence = sequence }
         sequence.version = nextVersion
         sequence.windows.raise(to: router.windows)
         let requests = open.requests
@@ -143,6 +155,7 @@ extension ShardLeader {
         }
         let entry = closed.removeFirst().entry
         proposed.append((index, term, entry))
+        proposedRecords += entry.records
         lastProposal = now
     }
 }

@@ -43,7 +43,7 @@ extension ShardLeader {
         }
         if reason == .forced { replica.rules.paysUntil = now + RulesWatch.absence }
         guard reason == .forced ? awaitsVoter : awaitsTransfers else { return OperateReply(.done) }
-        if !waitingMarkers.contains(.reopen(reason)) { waitingMarkers.append(.reopen(reason)) }
+        if !waitingMarkers.contains(.reopen(reason)) { waitingMarkers = waitingMarkers + [.reopen(reason)] }
         isQuiet = false
         return OperateReply(.started)
     }

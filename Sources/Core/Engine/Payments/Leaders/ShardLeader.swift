@@ -36,7 +36,8 @@ final class ShardLeader: NodePart {
     /// Ledger time, ordinal and windows for the next entry.
     var sequence: EntrySequence
     var timeouts: TimeoutClock
-    var proposedRecords: Int { proposed.reduce(0) { $0 + $1.entry.records } }
+    /// The records in `proposed`.
+    var proposedRecords: Int = 0
     /// Whether a round has ended since the open entry was last closed. The entry then waits only for the pipeline.
     var isOpenEntryDue = true
     var lastProposal = MonotonicTime(0)
@@ -46,7 +47,9 @@ final class ShardLeader: NodePart {
     /// The open request to the directory: when it was sent, and the version after which changes are wanted.
     var directoryPull: (sentAt: MonotonicTime, cursor: DirectoryVersion)?
     /// The directory update and the markers that wait for the next entry.
-    var waitingUpdate: DirectoryUpdate?
+    var waitingUpdate: DirectoryUpdate? { didSet { hasWaitingUpdate = waitingUpdate != nil } }
+    /// Every round asks this, and a comparison with `nil` would copy the update.
+    private(set) var hasWaitingUpdate: Bool = false
     var waitingMarkers: [Marker] = []
     var markersCheckedAt: MonotonicTime?
     /// The directory version whose calendar the next check of the markers waits for.
@@ -104,21 +107,20 @@ final class ShardLeader: NodePart {
     ///
     /// - Parameter newest: the newest windows that this node has heard of.
     func isAtRest(_ newest: WindowState) -> Bool {
-        holdsNothing && waitingUpdate == nil && waitingMarkers.isEmpty && !isBehind(newest) && !ledger.hasOpenCredits
-            && !ledger.hasClosableCredits
-            && (1..<outgoing.count).allSatisfy { other in
-                let id = ShardID(UInt16(other))
-                return ledger.confirmed(by: id).number == ledger.lastClosed(to: id).number
-                    && outgoing[other].waitingConfirmation == nil && incoming[other].waiting.isEmpty
-                    && !incoming[other].owesConfirmation
-            }
+        guard holdsNothing, !hasWaitingUpdate, waitingMarkers.isEmpty, !isBehind(newest) else { return false }
+        let (streams, outgoing, incoming) = (ledger.outgoing, outgoing, incoming)
+        return (1..<streams.count).allSatisfy { other in
+            streams[other].confirmed.number == streams[other].last.number
+                && outgoing[other].waitingConfirmation == nil && incoming[other].waiting.isEmpty
+                && !incoming[other].owesConfirmation
+        } && !ledger.hasOpenCredits && !ledger.hasClosableCredits
     }
 
     /// Whether the last entry of this leader names older windows than these, or has an older epoch or version. Then
     /// another entry is due, also without payments: each of these changes only when an entry is applied.
     func isBehind(_ newest: WindowState) -> Bool {
         sequence.windows.open < newest.open || sequence.windows.settled < newest.settled || owesVersion
-            || ledger.epoch < group.raft.term.epoch && proposed.isEmpty && closed.isEmpty
+            || ledger.epoch < group.term.epoch && proposed.isEmpty && closed.isEmpty
     }
 
     /// The version of the next entry. An earlier leader may have had a newer map than this node.
@@ -133,25 +135,27 @@ final class ShardLeader: NodePart {
         if applied.beginsEpoch { forgetStagedCredits() }
         isQuiet = false
         mayOweCredits = true
-        noteAppliedBatches(entry)
+        noteAppliedBatches(of: entry, &incoming)
         responseDelay.applied(through: ledger.nextOrdinal, responded: ledger.respondedSample, now: now)
-        guard let (index, term, sealed) = proposed.first, index <= entry.index else { return [] }
+        guard let first = proposed.first?.index, first <= entry.index else { return [] }
+        let (index, term, sealed) = proposed.removeFirst()
         guard index == entry.index, term == entry.term, sealed.records == replica.decisions.count else {
             preconditionFailure("proposal \(index) of \(shard) was replaced by another entry")
         }
-        proposed.removeFirst()
         queuedRecords -= sealed.records
+        proposedRecords -= sealed.records
         if now - sealed.closedAt > Self.grace + commitTime * 2 { resumedAt = now }
         commitTime = now - sealed.closedAt
-        context.metrics.commitTime.add(commitTime)
+        context.distributions.commitTime.add(commitTime)
         return sealed.requests
     }
 
     /// Notes which sources need a confirmation, because this entry has applied their batches.
-    private func noteAppliedBatches(_ entry: RaftEntry) {
+    private func noteAppliedBatches(of entry: RaftEntry, _ incoming: inout [IncomingProgress]) {
         guard let header = EntryHeader.peek(entry.payload.bytes), header.sectionCount > 0 else { return }
+        let streams: [IncomingCreditStream] = ledger.incoming
         for source in 1..<incoming.count {
-            let number = ledger.incomingCursor(from: ShardID(UInt16(source))).number
+            let number = streams[source].cursor.number
             if number > incoming[source].confirmedSeen {
                 incoming[source].confirmedSeen = number
                 incoming[source].owesConfirmation = true
@@ -169,6 +173,7 @@ final class ShardLeader: NodePart {
         if !inDoubt.isEmpty { RareEvent.refusedInDoubt.happened() }
         for request in inDoubt { refuse(request, inDoubt: true) }
         proposed.removeAll()
+        proposedRecords = 0
         refuseUnproposed()
         // A stalled disk may have ended this leadership, and then the pages do not come.
         for (_, request) in exchange(&awaitingPages.requests, with: [:]).sorted(by: { $0.key < $1.key }) {

@@ -35,6 +35,7 @@ final class Feed {
     private(set) var next: Ordinal
     /// The lines of the next frame.
     private var lines = WireWriter()
+    private(set) var lineCount: Int = 0
     /// Whether the next frame passes a payment of which nobody knows any more whether it was decided.
     private(set) var isExpired = false
     /// See `FeedFrame.lostAfter`. The first frame has it.
@@ -53,9 +54,8 @@ final class Feed {
     }
 
     /// Whether the subscriber must get a frame.
-    var hasNotifications: Bool { lines.count > 0 || isExpired }
+    var hasNotifications: Bool { lineCount > 0 || isExpired }
     var isFull: Bool { lineCount == FeedFrame.maximumLines }
-    var lineCount: Int { lines.count / PaymentNotification.size }
 
     /// Adds the lines that this feed wants, until its frame is full. The matches that are left stay in `matches`.
     ///
@@ -82,6 +82,7 @@ final class Feed {
             }
             return written
         }
+        lineCount += count
         return records.ordinal(of: last).next
     }
 
@@ -97,7 +98,7 @@ final class Feed {
         output.write {
             FeedFrame.encodeHead(
                 request: reply.request, shard: shard.shard, isExpired: isExpired, lostAfter: lostAfter, next: next,
-                epoch: shard.ledger.epoch, lineBytes: lines.count, into: &$0)
+                epoch: shard.ledger.epoch, lineBytes: lineCount * PaymentNotification.size, into: &$0)
         }
         output.move(&lines)
         lostAfter = nil
@@ -111,6 +112,7 @@ final class Feed {
     func drop() {
         // A quiet feed must not keep the memory of a busy moment.
         if lines.capacity <= 4_096 { lines.truncate(to: 0) } else { lines = WireWriter() }
+        lineCount = 0
         isExpired = false
     }
 }
@@ -177,6 +179,8 @@ final class ShardFeeds {
     private var filters: [FeedFilter] = []
     /// For each audience, by its number: the records that concern it. All are empty outside of `forEachFeed`.
     private var matches: [[Match]] = []
+    /// The memory for the list of audiences that have matches.
+    private var spareFound: [Int] = []
     /// The entries that were applied since the present backlog read began; `nil` = there is no read, or there were too
     /// many. With them a feed that has read everything becomes live at once.
     private var newest: [RaftEntry]?
@@ -218,7 +222,9 @@ final class ShardFeeds {
     ///
     /// The records are sorted by audience first. So a feed is touched once for an entry, and not once for a payment.
     func forEachFeed(of records: DecidedRecords, _ audiences: Audiences, _ body: (Feed, [Match]) -> Void) {
-        var found: [Int] = []
+        var found: [Int] = exchange(&spareFound, with: [])
+        defer { spareFound = found }
+        found.removeAll(keepingCapacity: true)
         Self.match(records, audiences, filters, into: &matches, found: &found)
         for audience in found {
             for feed in byAudience[audience] { body(feed, matches[audience]) }

@@ -99,8 +99,6 @@ struct Comparison {
     /// The entry of its own last summary; `nil` until the log has looked it up.
     var committed: HistorySummary.Entry?
     var search: ForkSearch?
-    /// Whether the next entry belongs to another history than the applied ones.
-    var isSpliced = false
     private var recent: Deque<StateHash>
 
     init(after state: StateHash) { recent = [state] }

@@ -24,7 +24,7 @@ extension Replicas {
         var last = HistorySummary.Entry()
         // A getter such as `mayVote` would copy the whole replica.
         let raft = group.raft.inspect()
-        if case let end = raft.lastIndex, end > index, !group.raft.leaderIsLive {
+        if case let end = raft.lastIndex, end > index, !group.callRaft({ $0.leaderIsLive }) {
             switch lookUp(end, in: group) {
             case .found(let term, let checksum): last = .init(index: end, term: term, checksum: UInt64(checksum))
             case .loading, .notFound: break
@@ -70,7 +70,7 @@ extension Replicas {
             if known == nil { group.comparison.others.append(.init(node: peer.node, summary: summary)) }
             group.comparison.others[position].summary = summary
             group.comparison.others[position].told = told.first { $0.shard == group.shard }
-            if group.comparison.isSpliced { dispute(.entries, at: group.applied, of: group, with: position) }
+            if group.isSpliced { dispute(.entries, at: group.applied, of: group, with: position) }
             compareEntries(of: group, with: position)
             compareHashes(of: group, with: position)
             if group.comparison.others[position].dispute != nil { decide(group.comparison.others[position], group) }

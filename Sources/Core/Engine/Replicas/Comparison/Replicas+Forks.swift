@@ -52,7 +52,7 @@ extension Replicas {
 
     /// The next committed entry does not continue the applied ones, so the log has parts of two histories.
     func foundSplice(in group: Group) {
-        group.comparison.isSpliced = true
+        group.isSpliced = true
         raft(of: group) { $0.halt(.committedConflict(group.applied), &$1) }
     }
 

@@ -6,7 +6,10 @@ import SuanpanWire
 
 /// This node's replica of a shard that clears payments: its ledger, its sorted runs, and what outlives a leadership.
 final class ClearingShard {
-    unowned let group: Group
+    /// The group sets it as soon as it is initialised itself.
+    unowned var owner: Group?
+    var group: Group { owner! }
+    let shard: ShardID
     private(set) var ledger: ShardLedger
     let idRuns: SortedRunSet
     let refundRuns: SortedRunSet
@@ -18,6 +21,8 @@ final class ClearingShard {
     var areRunsBehind = false
     /// Whether the memtables that wait for the disk reach that limit by themselves.
     var areMemtablesBehind = false
+    /// Whether the sorted runs need every tick: one is to be written or merged, or the horizon is about to rise.
+    var hasRunWork: Bool = true
     /// When this replica has applied its last entry; `nil` = its state is from a checkpoint or a snapshot.
     private(set) var appliedAt: MonotonicTime?
     /// The undecided records of clients, by account.
@@ -42,15 +47,14 @@ final class ClearingShard {
     private(set) var hasLongReplay = false
     var availability = ShardAvailability()
 
-    init(of group: Group, ledger: ShardLedger, runs: SortedRunStore) {
-        self.group = group
+    init(ledger: ShardLedger, runs: SortedRunStore) {
+        shard = ledger.shard
         self.ledger = ledger
         idRuns = runs.set(.ids, of: ledger.shard)!
         refundRuns = runs.set(.refunds, of: ledger.shard)!
         decisions.reserveCapacity(Limits.maximumRecords)
     }
 
-    var shard: ShardID { group.shard }
     var isReady: Bool { group.isReady }
 
     /// Gives back a request's share of the queue.
@@ -61,6 +65,7 @@ final class ClearingShard {
     func install(_ restored: ShardLedger) {
         ledger = restored
         appliedAt = nil
+        hasRunWork = true
         backfillAfter = MonotonicTime(0)
         hasTriedBackfill = false
         load = Load()
@@ -69,18 +74,19 @@ final class ClearingShard {
     // MARK: Apply
 
     /// Ledger time in periods of four seconds. Each shard's periods begin at another moment.
-    private var checkpointPeriod: UInt64 {
+    private func checkpointPeriod(of ledger: ShardLedger) -> UInt64 {
         (ledger.lastLedgerTime.rawValue + UInt64(shard.rawValue) * 1_530_000) / 4_000_000
     }
 
     func apply(_ entry: RaftEntry, in context: NodeContext) {
-        let period = checkpointPeriod
+        let ledger: ShardLedger = ledger
+        let (period, first) = (checkpointPeriod(of: ledger), ledger.nextOrdinal)
         ledger.apply(entry.payload.bytes, index: entry.index, term: entry.term, decisions: &decisions)
         hasLongReplay =
-            checkpointPeriod != period
+            checkpointPeriod(of: ledger) != period
             && ledger.appliedBytes - ledger.checkpointedBytes > max(2 * checkpointBytes, 4 << 20)
         appliedAt = context.now
-        context.metrics.appliedRecords += UInt64(decisions.count)
+        context.metrics.appliedRecords += ledger.nextOrdinal.rawValue - first.rawValue
     }
 }
 

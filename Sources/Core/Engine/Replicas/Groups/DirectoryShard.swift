@@ -4,15 +4,16 @@ import SuanpanRaft
 
 /// This node's replica of the directory.
 final class DirectoryShard {
-    unowned let group: Group
+    /// The group sets it as soon as it is initialised itself.
+    unowned var owner: Group?
+    var group: Group { owner! }
     private(set) var ledger: DirectoryLedger
     /// The results of the commands in the last applied entry.
     private(set) var replies: [DirectoryReply] = []
     /// When this replica has applied the last cut-off. If that was before its start: when it first led.
     var cutOffAppliedAt: MonotonicTime?
 
-    init(of group: Group, ledger: DirectoryLedger) {
-        self.group = group
+    init(ledger: DirectoryLedger) {
         self.ledger = ledger
     }
 

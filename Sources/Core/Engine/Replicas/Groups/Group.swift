@@ -20,9 +20,14 @@ final class Group {
     /// The nodes on which the map wants the replicas, the preferred leader first.
     private(set) var wanted: [NodeID]
     var raft: RaftReplica
-    /// It refers to this group, so `init` can make it only at its end. It never changes.
-    var machine: StateMachine { boundMachine }
-    private var boundMachine: StateMachine!
+    /// Copies from `raft` that every step reads. Swift checks each access to `raft` at run time, but none to these.
+    /// They change only together with effects, and so in `callRaft`.
+    private var role: RaftRole
+    private(set) var term: Term
+    /// True if this replica has no state to which it could apply the log. Its checkpoints are damaged, and it waits for
+    /// a snapshot.
+    private(set) var lacksState: Bool
+    let machine: StateMachine
     /// The last applied entry, and the membership after it. The next checkpoint describes this position.
     private(set) var head: SnapshotHead
     var commit: LogIndex
@@ -69,6 +74,8 @@ final class Group {
     /// The state hashes of the latest checkpoints, newest last.
     var stateHashes: [StateHash] = []
     var comparison = Comparison(after: .blank)
+    /// Whether the next entry belongs to another history than the applied ones.
+    var isSpliced = false
     /// A checkpoint that must not be written before the own log is durable up to its index.
     var waitingCheckpoint: (head: SnapshotHead, content: CheckpointContent)?
     /// True while a checkpoint or an installed snapshot is being written.
@@ -86,14 +93,32 @@ final class Group {
         shard = raft.group
         self.wanted = wanted
         self.raft = raft
+        (role, term, lacksState) = (raft.role, raft.term, raft.lacksState)
         self.head = head
         commit = max(head.index, raft.commit)
         switch ledger {
-        case .clearing(let ledger): boundMachine = .clearing(ClearingShard(of: self, ledger: ledger, runs: runs))
-        case .directory(let ledger): boundMachine = .directory(DirectoryShard(of: self, ledger: ledger))
+        case .clearing(let ledger): machine = .clearing(ClearingShard(ledger: ledger, runs: runs))
+        case .directory(let ledger): machine = .directory(DirectoryShard(ledger: ledger))
+        }
+        switch machine {
+        case .clearing(let shard): shard.owner = self
+        case .directory(let directory): directory.owner = self
         }
         comparison = Comparison(after: runningHash)
     }
+
+    /// Also serves to read `raft` in place: a getter that is called on the property would copy the whole replica.
+    @inline(__always)
+    func callRaft<Result>(_ call: (inout RaftReplica) -> Result) -> Result {
+        func callAndCopy(_ raft: inout RaftReplica) -> Result {
+            defer { (role, term, lacksState) = (raft.role, raft.term, raft.lacksState) }
+            return call(&raft)
+        }
+        return callAndCopy(&raft)
+    }
+
+    /// Whether the copies from `raft` are current. Simulated worlds check it after every step.
+    var mirrorsRaft: Bool { role == raft.role && term == raft.term && lacksState == raft.lacksState }
 
     /// Every entry up to here has been applied.
     var applied: LogIndex { head.index }
@@ -115,7 +140,7 @@ final class Group {
         StateHash(shard: shard, index: applied, chain: head.chain, hash: clearing?.ledger.runningHash ?? 0)
     }
 
-    var isLeader: Bool { raft.role == .leader }
+    var isLeader: Bool { if case .leader = role { true } else { false } }
     /// The replica's role, as shown in the status.
     var part: GroupStatus.Part {
         switch raft.role {
@@ -132,14 +157,10 @@ final class Group {
         return members.isEmpty ? wanted : members.map(\.node)
     }
 
-    /// True if this replica has no state to which it could apply the log. Its checkpoints are damaged, and it waits for
-    /// a snapshot.
-    var lacksState: Bool { raft.fence.contains(.noState) }
-
     /// What the replica on a connected peer has said in its last heartbeat.
     func summary(on node: NodeID) -> HistorySummary? { comparison.others.first { $0.node == node }?.summary }
 
-    var isReady: Bool { isLeader && readyTerm == raft.term }
+    var isReady: Bool { isLeader && readyTerm == term }
 
     /// Whether the replica is neither wanted nor a member. It waits for a leader's `Removal`.
     var isLeftOver: Bool { !wanted.contains(raft.me.node) && !raft.membership.contains(raft.me) && !isLeader }
@@ -152,7 +173,7 @@ final class Group {
 
     /// Whether the header of the next entry fits the ledger. One of another history usually does not.
     func isContinued(by entry: RaftEntry) throws(VersionError) -> Bool {
-        guard entry.kind == .data else { return true }
+        guard case .data = entry.kind else { return true }
         let header: EntryHeader
         do throws(EntryError) { header = try EntryHeader.parse(entry.payload.bytes) } catch {
             guard case .otherVersion(let version) = error else { return true }
@@ -184,16 +205,16 @@ final class Group {
             head.membership = membership
         case .noop: break
         }
-        head.pass(entry)
+        (head.index, head.term, head.chain) = (entry.index, entry.term, SnapshotHead.chain(head.chain, with: entry))
         appliedBytes += entry.payload.count
         comparison.reach(runningHash)
         stuckSince = nil
         raft.applied(through: entry.index)
-        if isLeader, readyTerm != raft.term, entry.term == raft.term {
+        if isLeader, readyTerm != term, entry.term == term {
             result.makesReady = true
-            readyTerm = raft.term
+            readyTerm = term
             failoverTime = raft.leaderHeardAt.map { context.now - $0 }
-            if let failoverTime { context.metrics.failoverTime.add(failoverTime) }
+            if let failoverTime { context.distributions.failoverTime.add(failoverTime) }
         }
         return result
     }
@@ -230,6 +251,10 @@ final class Group {
         stuckSince = nil
         stateHashes = []
     }
+}
+
+extension RaftReplica {
+    fileprivate var lacksState: Bool { fence.rawValue & Fence.noState.rawValue != 0 }
 }
 
 /// The state that a group replicates.

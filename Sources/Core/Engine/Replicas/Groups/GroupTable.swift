@@ -23,13 +23,12 @@ struct GroupTable {
     /// False after the replica was removed, even if the shard has a new replica on this node.
     func contains(_ group: Group) -> Bool { self[group.shard] === group }
 
-    mutating func add(_ group: Group) { set(group, for: group.shard) }
-
-    mutating func remove(_ group: Group) { set(nil, for: group.shard) }
-
-    private mutating func set(_ group: Group?, for shard: ShardID) {
-        byShard[Int(shard.rawValue)] = group
-        all = byShard.compactMap { $0 }
-        clearing = all.compactMap(\.clearing)
+    /// - Parameter group: `nil` removes the shard's replica.
+    func with(_ group: Group?, for shard: ShardID) -> GroupTable {
+        var table: GroupTable = self
+        table.byShard[Int(shard.rawValue)] = group
+        table.all = table.byShard.compactMap { $0 }
+        table.clearing = table.all.compactMap(\.clearing)
+        return table
     }
 }
