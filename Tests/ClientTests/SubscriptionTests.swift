@@ -33,19 +33,17 @@ struct SubscriptionTests {
     }
 
     @Test(
-        "moves only to a new leader whose quorum is distant, and that replies without a queue",
-        arguments: [
-            (pays: true, roundTrip: 200, moves: true), (false, 200, false), (true, 0, false), (true, 20, false),
-        ] as [(pays: Bool, roundTrip: UInt16, moves: Bool)])
-    func newLeader(pays: Bool, roundTrip: UInt16, moves: Bool) throws {
+        "moves to a new leader only while none of its replies has queued, and ends at the follower",
+        arguments: [(true, 0, false), (true, 60, true), (false, 60, false)] as [(Bool, UInt16, Bool)])
+    func newLeader(pays: Bool, quorumRoundTrip: UInt16, moves: Bool) throws {
         var world = subscribed()
-        world.cluster.quorumRoundTrip = roundTrip
+        world.cluster.quorumRoundTrip = quorumRoundTrip
         let debtor = payment(world).id.debtor.rawValue
         let (old, new) = (world.leader(of: debtor), world.follower(of: debtor))
         world.lead(debtor, new)
         for round in 1...UInt64(110) {
             world.cluster.publish([], of: shard, next: 9)
-            world.cluster.nodes[new].holdsDecisions = true
+            world.cluster.nodes[new].holdsDecisions = round % 5 == 0
             if pays { world.submit(round, debtor: debtor) }
             world.step(60)
             world.cluster.release(new)

@@ -16,14 +16,12 @@ for file in man/man1/suanpan.cluster.up.1.gz bash-completion/completions/suanpan
     [ -s "$prefix/share/$file" ] || fail "share/$file is not installed"
 done
 
-built=${SUANPAN_BINARY:-.build/release/suanpan}
 runtime=$(swiftc -print-target-info | jq -er .paths.runtimeResourcePath)
-cp "$built" "$work/copy"
 unshare --map-root-user --mount --net bash -euo pipefail -s "$work" "$PWD" "$runtime" <<'END'
     cd "$1"
     ip link set lo up
     for folder in "${@:2}"; do mount -t tmpfs tmpfs "$folder"; done
-    if ./copy --version 2>/dev/null; then echo "install test: the runtime is not hidden" >&2; exit 1; fi
+    if [ -e "$3/linux/libswiftCore.so" ]; then echo "install test: the runtime is not hidden" >&2; exit 1; fi
     env -i HOME="$1" PATH="$1/prefix/bin:/usr/bin:/bin" suanpan demo --rate 1000 --for 3s </dev/null | tee demo.txt
 END
 grep -qE '^audit +valid' "$work/demo.txt" || fail "the demo has no valid audit"

@@ -36,6 +36,7 @@ export SUANPAN_BUILD SUANPAN_COMMIT
 # Runs `swift build` for the chosen kind of build. The arguments are further options.
 build() {
     # The scripts know the folders and products of this build system. It is no longer the default in Swift 6.4.
+    local backtracer=.build/toolchain/lib/../libexec/swift/linux/swift-backtrace
     local command=(swift build --build-system native --scratch-path "$scratch" --configuration "$configuration")
     case $SUANPAN_BUILD in
         quick)
@@ -56,6 +57,10 @@ build() {
         tsan) command+=(--sanitize thread) ;;
     esac
     "${command[@]}" -debug-info-format "$information" "$@"
+    # A static runtime prints the backtrace of a crash only if it finds this tool beside the program.
+    if [[ $SUANPAN_BUILD == quick && -e $backtracer && -d .build/release ]]; then
+        ln -sf "$(realpath "$backtracer")" .build/release/
+    fi
 }
 
 # SwiftPM looks for the toolchain's libraries in ../lib, from the compiler's real path. So the script that stands in

@@ -16,8 +16,8 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 tree=$work/tree
 
-# On Linux, a program runs only with the Swift runtime of its compiler's version. With a copy of that, it outlasts an
-# update of the toolchain.
+# On Linux, a program runs only with the Swift runtime of its compiler's version. Where that is not linked in, a copy
+# of it lets the program outlast an update of the toolchain.
 install -D "$program" "$tree/bin/suanpan"
 ldd "$program" >"$work/libraries"
 if grep 'not found' "$work/libraries" >&2; then fail "$program lacks these libraries: build it again"; fi

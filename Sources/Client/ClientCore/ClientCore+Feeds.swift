@@ -13,6 +13,9 @@ extension ClientCore {
     private static let feedBit: UInt64 = 1 << 63
     /// How long a feed stays at a replica that serves it. While nodes keep failing, moves would only add to the load.
     private static let shortestStay: MonotonicTime.Span = .seconds(10)
+    /// A feed that moves has to catch up, and at a busy leader that takes seconds in which banks get no request. So it
+    /// moves only after a time in which no reply has queued for longer.
+    private static let calm: (queue: MonotonicTime.Span, time: MonotonicTime.Span) = (.milliseconds(25), .seconds(1))
 
     /// Subscribes to a participant's notifications. The events come in `ClientOutput.feeds` with this token.
     ///
@@ -46,14 +49,12 @@ extension ClientCore {
         }
     }
 
-    /// A feed that moves has to catch up first, and at a busy leader that takes seconds in which banks get no request.
-    /// So only a leader with a distant quorum and a short queue is worth the move.
+    /// Notes whether a reply has waited for more than the ways to the leader and to its quorum.
     @inline(__always)
-    mutating func noteDistantReply(to slot: Int32, _ decisions: Decisions, from node: Int, _ now: MonotonicTime) {
-        let route: Int = Int(slab.entries[Int(slot)].route)
-        let roundTrip: MonotonicTime.Span = .milliseconds(UInt64(decisions.quorumRoundTrip))
-        guard now - (slab.entries[Int(slot)].sentAt + nodes[node].distance) < roundTrip * 2 else { return }
-        if routes[route].leader == node { routes[route].distantReplyAt = now }
+    mutating func noteQueue(of slot: Int32, _ decisions: Decisions, from node: Int, _ now: MonotonicTime) {
+        let distance: MonotonicTime.Span = nodes[node].distance + .milliseconds(UInt64(decisions.quorumRoundTrip))
+        guard now - slab.entries[Int(slot)].sentAt > distance + Self.calm.queue else { return }
+        routes[Int(slab.entries[Int(slot)].route)].busyAt = now
     }
 
     /// A follower learns of a commit one way later than its leader. So a feed that a failover has left at a follower
@@ -62,8 +63,9 @@ extension ClientCore {
         let route: Int = Int(streams[at].subscription.shard.rawValue)
         let leader: Int = routes[route].leader
         guard leader != connections[old].node, leader != Route.unknown, outputs[old].version >= .second,
-            streams[at].failures == 0, routes[route].distantReplyAt > streams[at].subscribedAt + Self.shortestStay,
-            now - routes[route].distantReplyAt < configuration.silence, !nodes[leader].isMissed,
+            streams[at].failures == 0, routes[route].confirmedAt > streams[at].subscribedAt + Self.shortestStay,
+            routes[route].confirmedAt > routes[route].busyAt + Self.calm.time,
+            now - routes[route].confirmedAt < configuration.silence, !nodes[leader].isMissed,
             room(identity: streams[at].identity, node: leader) != nil
         else { return }
         let request: UInt64 = request(of: at)

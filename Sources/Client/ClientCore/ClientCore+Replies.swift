@@ -135,7 +135,7 @@ extension ClientCore {
         }
         replied(slot, by: connection, now, &out)
         measure(slot, decisions, from: connections[connection].node, now)
-        noteDistantReply(to: slot, decisions, from: connections[connection].node, now)
+        noteQueue(of: slot, decisions, from: connections[connection].node, now)
         let decider = nodes[connections[connection].node].site.id
         for record in 0..<decisions.count {
             var completion = slab.completion(index, record, RecordResult(decisions[record]))
@@ -152,13 +152,14 @@ extension ClientCore {
         endProbe(slot)
         if routes[route].leader == Route.unknown { setLeader(route, connections[connection].node, now, &out) }
         routes[route].failures = 0
+        if routes[route].leader == connections[connection].node { routes[route].confirmedAt = now }
     }
 
     /// From now on the route's requests go to `node`. Its requests on silent connections are sent again.
     mutating func setLeader(_ route: Int, _ node: Int, _ now: MonotonicTime, _ out: inout ClientOutput) {
         routes[route].leader = node
         routes[route].holdUntil = now
-        routes[route].distantReplyAt = MonotonicTime(0)
+        (routes[route].confirmedAt, routes[route].busyAt) = (MonotonicTime(0), now)
         if connections.contains(where: { $0.isSuspect && $0.node != node && $0.inflight > 0 }) {
             let suspects = connections.map { $0.isSuspect && $0.node != node }
             takeBack(&out) { $0.route == Int32(route) && suspects[Int($0.connection)] }

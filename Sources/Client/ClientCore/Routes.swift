@@ -17,8 +17,9 @@ struct Route {
     var isFixed = false
     /// Position of the leader's node, or `Route.unknown`. While a replica moves, it may be none of `replicas`.
     var leader: Int
-    /// When that node last replied as the leader, after a wait that was more distance than queue.
-    var distantReplyAt: MonotonicTime = MonotonicTime(0)
+    /// When that node last replied as the leader, and when a reply last showed a queue or a new leader.
+    var confirmedAt: MonotonicTime = MonotonicTime(0)
+    var busyAt: MonotonicTime = MonotonicTime(0)
     /// The position in `replicas` of the node to try next, while the leader is unknown.
     var nextReplica = 0
     /// The request that was sent to find the leader, or `Pending.none`.

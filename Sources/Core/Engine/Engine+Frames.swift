@@ -52,7 +52,7 @@ extension Engine {
         return parts
     }
 
-    /// The same without an allocation: `parts` is empty, and the connection gets its memory.
+    /// Moves those bytes into an empty array. The connection keeps its old storage, so nothing is allocated.
     package func takeOutput(_ id: ConnectionID, into parts: inout [OutputQueue.Part]) {
         links.takeOutput(id, into: &parts)
     }

@@ -52,6 +52,17 @@ public struct OutputQueue {
         closed.append(.bytes(writer.take()))
     }
 
+    /// Appends the bytes of another queue, and leaves that empty.
+    package mutating func move(_ other: inout OutputQueue) {
+        if !other.closed.isEmpty {
+            closeOpen()
+            closed += other.closed
+            closedBytes += exchange(&other.closedBytes, with: 0)
+            other.closed.removeAll(keepingCapacity: true)
+        }
+        if other.open.count > 0 { move(&other.open) }
+    }
+
     /// Appends a slab without copying it. Only a small slab is copied, because a part of its own would cost more.
     public mutating func write(_ slab: Slab) {
         if slab.count <= Self.smallPart { return write { $0.raw(slab.bytes) } }

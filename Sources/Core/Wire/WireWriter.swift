@@ -9,7 +9,7 @@ public struct WireWriter: ByteSink {
     /// The version of the frames that it writes.
     public var version = ClusterVersion.lowestSpoken
 
-    /// Memory up to this size costs less to fill again than to allocate.
+    /// Memory up to this size costs less to fill again than to allocate. So an idle connection may keep as much.
     private static let smallBytes: Int = 4_096
     private static let blank: [UInt8] = Array(repeating: 0, count: smallBytes)
 

@@ -43,7 +43,6 @@ struct ServiceMeter {
     ///   - cause: `nil` = the payment was served.
     ///   - isBankLate: whether its bank's own response time has caused a time-out.
     @inline(__always)
-    @inline(__always)
     mutating func ended(
         _ payment: OpenPayment, in shard: Int, _ cause: Availability.Cause?, isBankLate: Bool = false, at now: UInt64
     ) {

@@ -84,7 +84,7 @@ package final class SecureConnection: ChannelInboundHandler {
     let buffers: TLSBuffers
     var delegate: (any SecureConnectionDelegate)?
     var context: ChannelHandlerContext?
-    /// The channel's socket, which is valid while the channel is active. Asking NIO for it costs more than a system call.
+    /// The channel's socket, valid while the channel is active. Asking NIO for it costs more than a system call.
     var descriptor: NIOBSDSocket.Handle?
     var queue = PlaintextQueue()
     var phase = Phase.handshaking

@@ -115,7 +115,7 @@ final class WholePath {
 
     /// Ends loop iterations until nothing moves any more.
     private func settle() {
-        var (effects, parts) = exchange(&spare, with: (EngineEffects(), []))
+        var (effects, parts): (EngineEffects, [OutputQueue.Part]) = exchange(&spare, with: (EngineEffects(), []))
         defer { spare = (effects, parts) }
         var hasMoved = true
         while hasMoved {

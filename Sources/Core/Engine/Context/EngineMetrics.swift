@@ -35,7 +35,7 @@ package struct EngineMetrics: Sendable {
     package internal(set) var expiredFrames: UInt64 = 0
 }
 
-/// The counters of an engine that are divided by a time or by a code.
+/// The histograms of an engine, and its counters by code.
 package struct EngineDistributions: Sendable {
     package internal(set) var commitTime = DurationHistogram()
     package internal(set) var failoverTime = DurationHistogram()

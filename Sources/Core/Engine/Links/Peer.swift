@@ -18,11 +18,9 @@ final class Peer {
     var processes = PeerProcesses()
     /// The peer's replica id, while the peer is connected.
     private(set) var replica: ReplicaID?
-    /// Small messages, such as heartbeats and acknowledgements. One frame carries them for all shards.
-    private var small = WireWriter()
-    private var smallBytes: Int = 0
-    /// Whether a message was added since the last `writeMessages`.
-    private(set) var hasMessages: Bool = false
+    private var outbox: Outbox = Outbox()
+    /// The bytes in `outbox`, without the header of the frame for its small messages.
+    private var waitingBytes: Int = 0
     /// The newest reply to a heartbeat of each shard, while the link takes no heartbeats.
     private var lateReplies: [RaftMessage] = []
     private(set) var outflow = Outflow()
@@ -69,6 +67,7 @@ final class Peer {
 
     func connected(as replica: ReplicaID, _ connection: Connection) {
         self.connection = connection
+        (outbox, waitingBytes) = (Outbox(version: connection.output.version), 0)
         if replica != self.replica { report = nil }
         self.replica = replica
         heartbeat = nil
@@ -97,7 +96,7 @@ final class Peer {
 
     private var position: Int {
         guard let connection else { return 0 }
-        return connection.takenBytes + connection.output.byteCount + smallBytes
+        return connection.takenBytes + connection.output.byteCount + waitingBytes
     }
 
     /// Call it after the node has reported the unsent bytes, and before anything more is sent.
@@ -129,8 +128,7 @@ final class Peer {
         heardBefore = heardAt
         connection = nil
         replica = nil
-        small = WireWriter()
-        smallBytes = 0
+        (outbox, waitingBytes) = (Outbox(), 0)
         lateReplies = []
         heartbeat = nil
         report = nil
@@ -149,46 +147,22 @@ final class Peer {
     // MARK: Raft messages of a loop iteration
 
     func add(_ message: RaftMessage) {
-        guard let connection else { return }
-        hasMessages = true
+        guard isConnected else { return }
         switch message.body {
-        case .append(let append) where !append.entries.isEmpty:
-            Self.write(message, to: &connection.output)
+        case .append(let append) where !append.entries.isEmpty: waitingBytes += outbox.addLarge(message)
         case .heartbeatReply where !outflow.takesHeartbeats:
             // The next heartbeat may come in another interval without heartbeats, so this reply is not dropped.
             lateReplies.removeAll { $0.group == message.group }
             lateReplies.append(message)
-        case .heartbeat, .heartbeatReply: writeHeartbeat { addSmall(message) }
-        default: addSmall(message)
+        case .heartbeat, .heartbeatReply: writeHeartbeat { waitingBytes += outbox.addSmall(message) }
+        default: waitingBytes += outbox.addSmall(message)
         }
     }
 
-    private func addSmall(_ message: RaftMessage) {
-        message.encodeFields(into: &small)
-        smallBytes += message.encodedSize
-    }
+    var hasMessages: Bool { waitingBytes > 0 }
 
-    /// Writes the small messages as a frame. They follow the messages with entries, because they may refer to these.
     func writeMessages(to output: inout OutputQueue) {
-        hasMessages = false
-        if exchange(&smallBytes, with: 0) > 0 { Self.move(&small, to: &output) }
-    }
-
-    private static func move(_ messages: inout WireWriter, to output: inout OutputQueue) {
-        beginFrame(of: messages.count, in: &output)
-        output.write(messages)
-        messages.truncate(to: 0)
-    }
-
-    /// A message with entries gets a frame of its own.
-    private static func write(_ message: RaftMessage, to output: inout OutputQueue) {
-        beginFrame(of: message.encodedSize, in: &output)
-        message.encode(into: &output)
-    }
-
-    private static func beginFrame(of bytes: Int, in output: inout OutputQueue) {
-        let length = FrameHeader.size + bytes
-        precondition(length <= Limits.maximumFrameBytes, "a Raft frame over the limit")
-        output.write { $0.frameHeader(length: length, type: .raft, request: 0) }
+        outbox.move(to: &output)
+        waitingBytes = 0
     }
 }

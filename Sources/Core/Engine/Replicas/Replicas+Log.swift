@@ -15,7 +15,7 @@ extension Replicas {
 
     private func takeNext(of events: inout [LogEvent]) -> LogEvent {
         guard events.count > 1 else { return events.removeLast() }
-        let event = events[handledLogEvents]
+        let event: LogEvent = events[handledLogEvents]
         handledLogEvents += 1
         if handledLogEvents == events.count {
             events.removeAll(keepingCapacity: true)

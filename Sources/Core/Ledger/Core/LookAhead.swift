@@ -33,7 +33,7 @@ struct LookAhead {
     func advance(to slot: Int, _ context: RecordContext, _ reservations: ReservationTable) {
         guard (slot &- range.lowerBound) % Self.group == 0 else { return }
         guard range.count > Self.group else {
-            // No decision could hide the wait for the memory of so few records.
+            // With so few records, no decisions are left to run between the steps.
             for slot in range { self[slot] = context.fingerprint.key(RecordView(slot, of: records).id) }
             for slot in range { index.prefetch(self[slot].fingerprint) }
             return

@@ -112,13 +112,14 @@ extension ShardLedger {
         case .reopen(let reason): epochStarts[epochStarts.count - 1].reopened |= reason.rawValue
         case .openDay(let day):
             let ordinals = nextOrdinal..<Ordinal(Ordinal.count)
-            let opened = Day(day, openedAt: appliedIndex, ordinals: ordinals, cells: options.ceilings, secret: secret)
+            let opened: Day = Day(
+                day, openedAt: appliedIndex, ordinals: ordinals, cells: options.ceilings, secret: secret)
             days = days + [opened]
             newestDay = day
             products.dayOpened(day, at: nextOrdinal)
         case .closeDay(let day):
             RareEvent.dayClosed.happened()
-            let closed = days.first { $0.day == day }!
+            let closed: Day = days.first { $0.day == day }!
             days = days.filter { $0 !== closed }
             closed.ordinals = closed.ordinals.lowerBound..<nextOrdinal
             closed.ceilings = Ceilings(count: 0, factor: 1)

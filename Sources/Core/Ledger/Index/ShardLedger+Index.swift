@@ -58,7 +58,7 @@ extension ShardLedger {
     func beginMemtable(at ordinal: Ordinal) {
         memtables[memtables.count - 1].version = clusterVersion
         let ceilings = Dictionary(uniqueKeysWithValues: days.map { ($0.day, $0.ceilings.copy()) })
-        let next = Memtable(from: ordinal, digest: memtables[memtables.count - 1].digest, ceilings: ceilings)
+        let next: Memtable = Memtable(from: ordinal, digest: memtables[memtables.count - 1].digest, ceilings: ceilings)
         memtables = memtables + [next]
     }
 

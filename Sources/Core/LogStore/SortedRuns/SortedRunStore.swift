@@ -129,7 +129,7 @@ package final class SortedRunStore {
         guard let shardPosition = shardPositions[ledger.shard] else { return }
         sets[2 * shardPosition].update(ledger, logged: logged, now: now)
         sets[2 * shardPosition + 1].update(ledger, logged: logged, now: now)
-        let end = min(sets[2 * shardPosition].durableEnd, sets[2 * shardPosition + 1].durableEnd)
+        let end: Ordinal = min(sets[2 * shardPosition].durableEnd, sets[2 * shardPosition + 1].durableEnd)
         if min(end, ledger.horizon) > ledger.border { ledger.release(below: end) }
     }
 

@@ -108,7 +108,8 @@ final class ShardLeader: NodePart {
     /// - Parameter newest: the newest windows that this node has heard of.
     func isAtRest(_ newest: WindowState) -> Bool {
         guard holdsNothing, !hasWaitingUpdate, waitingMarkers.isEmpty, !isBehind(newest) else { return false }
-        let (streams, outgoing, incoming) = (ledger.outgoing, outgoing, incoming)
+        let streams: [OutgoingCreditStream] = ledger.outgoing
+        let (outgoing, incoming): ([OutgoingProgress], [IncomingProgress]) = (outgoing, incoming)
         return (1..<streams.count).allSatisfy { other in
             streams[other].confirmed.number == streams[other].last.number
                 && outgoing[other].waitingConfirmation == nil && incoming[other].waiting.isEmpty

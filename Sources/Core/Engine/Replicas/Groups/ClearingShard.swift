@@ -80,7 +80,7 @@ final class ClearingShard {
 
     func apply(_ entry: RaftEntry, in context: NodeContext) {
         let ledger: ShardLedger = ledger
-        let (period, first) = (checkpointPeriod(of: ledger), ledger.nextOrdinal)
+        let (period, first): (UInt64, Ordinal) = (checkpointPeriod(of: ledger), ledger.nextOrdinal)
         ledger.apply(entry.payload.bytes, index: entry.index, term: entry.term, decisions: &decisions)
         hasLongReplay =
             checkpointPeriod(of: ledger) != period

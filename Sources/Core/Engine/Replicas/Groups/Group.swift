@@ -21,7 +21,7 @@ final class Group {
     private(set) var wanted: [NodeID]
     var raft: RaftReplica
     /// Copies from `raft` that every step reads. Swift checks each access to `raft` at run time, but none to these.
-    /// They change only together with effects, and so in `callRaft`.
+    /// Only calls that return effects change them, and those go through `callRaft`.
     private var role: RaftRole
     private(set) var term: Term
     /// True if this replica has no state to which it could apply the log. Its checkpoints are damaged, and it waits for
@@ -75,7 +75,7 @@ final class Group {
     var stateHashes: [StateHash] = []
     var comparison = Comparison(after: .blank)
     /// Whether the next entry belongs to another history than the applied ones.
-    var isSpliced = false
+    var isSpliced: Bool = false
     /// A checkpoint that must not be written before the own log is durable up to its index.
     var waitingCheckpoint: (head: SnapshotHead, content: CheckpointContent)?
     /// True while a checkpoint or an installed snapshot is being written.
