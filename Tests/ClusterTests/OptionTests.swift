@@ -57,6 +57,32 @@ struct OptionTests {
         #expect(plan.code == 0 && plan.out.contains("faults:") && plan.out == again.out, "\(plan)")
     }
 
+    @Test func aDryRunChecksDaysAndBanks() throws {
+        let day = try write("day.csv", "time,rate\n18:00,20000\n19:00,30000\n")
+        let later = try write("later.csv", "time,rate\n17:00,20000\n19:00,30000\n")
+        let file = try write(
+            "evening.yaml",
+            """
+            version: 1
+            name: evening
+            cluster: {}
+            load: {day: day.csv, faster: 600, scale: 0.01}
+            faults: [{at: "19:00", kill: 1}]
+            """)
+        let taken = try write("taken.csv", "id,share,p50Ms,p99Ms\n7,100,30,120\n")
+        let free = try write("free.csv", "id,share,p50Ms,p99Ms\n107,100,30,120\n")
+        let cases: [(arguments: [String], says: String, code: Int32)] = [
+            (["--day", day], "add --scale", 64), (["--day", day, "--scale", "0.02"], "400:6s,600:6s", 0),
+            (["--day", later, "--scale", "0.01"], "would move the scenario's faults", 64),
+            (["--banks", taken], "needs the id 7", 78), (["--banks", free], "reads 'free.csv' from its own folder", 0),
+        ]
+        for (arguments, says, code) in cases {
+            let outcome = try run(["chaos", "run", file, "--dry-run"] + arguments)
+            let text = (outcome.out + outcome.error).split(whereSeparator: \.isWhitespace).joined(separator: " ")
+            #expect(outcome.code == code && text.contains(says), "\(outcome)")
+        }
+    }
+
     @Test func flagsThatCannotBe() throws {
         for (arguments, says) in [
             (["--case", "quick"], "choose one of single-max"), (["--for", "0"], "give 1s to 50m"),

@@ -86,10 +86,10 @@ struct HistoryTests {
         var second = LoadInterval()
         (second.p50Ms, second.p99Ms, second.maxMs) = (70, 300, 400)
         // An earlier load has left this.
-        snapshot.load = second
+        snapshot.load = [second]
         poll(2)
         #expect(state["charts"].contains("start a load"))
-        snapshot.load?.number = 1
+        snapshot.load[0].number = 1
         poll(1)
         #expect(state["charts"].contains("p50: 70 ms") && state["charts"].contains("p99: 300 ms"))
         poll(8)

@@ -41,15 +41,15 @@ struct TrafficTests {
     @Test func aPartialOutageShowsOfferedAgainstServed() throws {
         var (state, snapshot) = (ConsoleState(), try ScriptedCluster().snapshot())
         // An earlier load has left this second.
-        snapshot.load = LoadInterval()
-        snapshot.load?.offered = 999
+        snapshot.load = [LoadInterval()]
+        snapshot.load[0].offered = 999
         state.update(snapshot)
         for number in 1...15 {
             var second = LoadInterval()
             (second.number, second.offered, second.accepted, second.maxMs, second.p99Ms) = (number, 200, 120, 9, 9)
             (second.unknown, second.inFlight) = (number > 10 ? 80 : 0, 80 * min(number, 10))
             second.waitingMs = Double(number) * 1_000
-            (snapshot.load, snapshot.time) = (second, UInt64(number) * 1_000_000_000)
+            (snapshot.load, snapshot.time) = ([second], UInt64(number) * 1_000_000_000)
             // The console polls twice a second.
             for _ in 0..<2 { state.update(snapshot) }
             state.update([1: NodeMeters("")], time: snapshot.time)
@@ -57,6 +57,22 @@ struct TrafficTests {
         let served = "availability 60% for the load 1,800 of 3,000 offered payments served: 800 waiting, 400 without"
         #expect(state["health"].contains(served))
         #expect(state["charts"].contains("still waiting: 15 s") && state["charts"].contains("lowest availability: 60%"))
+    }
+
+    @Test func secondsBetweenTwoPollsCountOnce() throws {
+        var (state, snapshot) = (ConsoleState(), try ScriptedCluster().snapshot())
+        state.update(snapshot)
+        let seconds = (1...3).map { number in
+            var second = LoadInterval()
+            (second.number, second.offered, second.accepted) = (number, 100, 100)
+            return second
+        }
+        for count in [1, 3, 3] {
+            (snapshot.load, snapshot.time) = (Array(seconds.prefix(count)), snapshot.time + 500_000_000)
+            state.update(snapshot)
+            state.update([1: NodeMeters("")], time: snapshot.time)
+        }
+        #expect(state["health"].contains("300 of 300 offered payments served"))
     }
 
     @Test func aClusterThatIsDownIsNeitherGreenNorFresh() throws {

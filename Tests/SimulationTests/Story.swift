@@ -37,7 +37,7 @@ final class Story {
             // "12.345678 node 1 notice leader_elected shard=2 term=3"
             let words = text.split(separator: " ", maxSplits: 4)
             guard words.count == 5, let seconds = Double(words[0]), let node = Int(words[2]) else { return }
-            let refused = world.metrics(of: node - 1)?.refused.reduce(0, +) ?? 0
+            let refused = world.distributions(of: node - 1)?.refused.reduce(0, +) ?? 0
             lines.append(
                 Line(
                     at: UInt64((seconds * 1e6).rounded()), node: node, text: String(words[4]), refused: refused))

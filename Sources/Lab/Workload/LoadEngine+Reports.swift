@@ -24,6 +24,7 @@ extension LoadEngine {
         var interval = tally.statistics.interval(
             now, elapsed: (now - start).nanoseconds, inFlight: tally.outstanding + tally.lanes.waiting,
             isWarmUp: !isWarm, slowMs: configuration.slowMs(), section: configuration.section())
+        if bankResponses > 0 { banksHeardAt = now }
         var reasons = driver.core.blockers(now: now)
         // If shards decide nothing, or the load gets no notifications, the banks are not the reason.
         if reasons.isEmpty, areBanksSilent(now) {
@@ -47,9 +48,10 @@ extension LoadEngine {
         if interval.isLong(for: configuration.intervalSeconds) { configuration.live(interval.text) }
     }
 
-    /// Whether no bank has responded since the last report, although a payment waits longer than a bank usually takes.
+    /// Whether no bank has responded for about a second, although a payment waits longer than a bank usually takes.
+    /// At a low rate, a shorter interval may have no response by chance.
     private func areBanksSilent(_ now: MonotonicTime) -> Bool {
-        guard bankResponses == 0, let sent = tally.openPayments.oldestSent else { return false }
+        guard now - banksHeardAt >= .milliseconds(900), let sent = tally.openPayments.oldestSent else { return false }
         return (now - start).nanoseconds > sent + UInt64(Participant.defaultResponseTimeout) * 100_000_000
     }
 

@@ -31,6 +31,8 @@ final class LoadEngine: ClientDriverOwner {
     private var visitors: Visitors?
     /// How many authorisation responses the load was notified of since the last report.
     var bankResponses = 0
+    /// The last report before which a bank had responded.
+    var banksHeardAt: MonotonicTime = MonotonicTime(0)
     /// The subscriptions that have delivered nothing yet.
     var silentFeeds: Set<Int> = []
     /// The intended time of the first payment.

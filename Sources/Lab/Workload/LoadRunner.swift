@@ -40,6 +40,7 @@ package enum LoadRunner {
             load.second(LoadInterval(joining: parts, number: interval.number))
             parts = []
         }
+        if let last = parts.last { load.second(LoadInterval(joining: parts, number: last.number)) }
     }
 
     private static func run(_ configuration: LoadConfiguration, on loop: any EventLoop) async throws -> LoadResult {

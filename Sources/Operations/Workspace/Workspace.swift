@@ -44,7 +44,7 @@ package struct Workspace: Hashable, Sendable {
     /// The log of a process that is no node.
     package func logFile(of name: String) -> String { "\(logDirectory)/\(name).log" }
     package var bankLog: String { logFile(of: "banks") }
-    /// The last second of a load, for the console. Loads write it only after a console has created it.
+    /// The last seconds of a load, for the console. Loads write it only after a console has created it.
     package var loadFile: String { "\(logDirectory)/load.json" }
     package var agreementFile: String { "\(root)/agreements.csv" }
     package var targetFile: String { "\(root)/prometheus-targets.json" }

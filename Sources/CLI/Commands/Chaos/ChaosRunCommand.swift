@@ -91,10 +91,16 @@ struct ChaosRunCommand: AsyncParsableCommand {
             throw Failure.usage("--shrink makes its own series of runs: leave out --count and --junit")
         }
         try scenario.requireMeasuredLimits()
-        if scenario.cluster != nil { try scenario.load.requirePossibleDebtor() }
+        if scenario.cluster != nil {
+            try scenario.load.requirePossibleDebtor()
+            _ = try scenario.bankTable?.newParticipants()
+        }
         if dryRun {
             guard count == nil, output.isDefault else {
                 throw Failure.usage("--dry-run prints one scenario as YAML: leave out --count, --json and --junit")
+            }
+            for name in scenario.files.keys.sorted() {
+                Terminal.note("the scenario reads '\(name)' from its own folder: save it beside the file that you mean")
             }
             return Terminal.out(scenario.yaml)
         }

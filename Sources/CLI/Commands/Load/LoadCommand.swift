@@ -111,7 +111,12 @@ struct LoadCommand: AsyncParsableCommand {
         for error in result.errors.suffix(5) { Terminal.note("connection: \(error)") }
         output.render(result)
         if let unserved = result.unserved {
-            let reason = result.refusal ?? "'suanpan cluster status' shows what is wrong now"
+            // The client library sheds an overload, so the nodes and their status know nothing of it.
+            let isOverload: Bool = Array(result.refused.keys) == [RefusalCode.overloaded.name]
+            let advice: String =
+                isOverload
+                ? "the rate was more than the cluster carried" : "'suanpan cluster status' shows what is wrong now"
+            let reason: String = result.refusal ?? advice
             Terminal.note("\(unserved); \(reason)")
         }
         if case let count = result.failedAtBanks, count > 0 {

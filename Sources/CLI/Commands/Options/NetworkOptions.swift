@@ -59,11 +59,15 @@ struct TrafficOptions: ParsableArguments {
         }
         guard !hasRate else { throw Failure.usage("--day gives the rates: leave out --rate") }
         let own: DayClock? = scenario.load.clock
-        try scenario.load.play(DayCurve(InputFile(day, limit: .table)), faster: faster ?? 1, scale: scale ?? 1)
+        guard own == nil || scale != nil else {
+            throw Failure.usage("--day replaces the scenario's own day and its scale: add --scale, as in --scale 1")
+        }
+        let curve: DayCurve = try DayCurve(InputFile(day, limit: .table))
+        try scenario.load.play(curve, faster: faster ?? own?.faster ?? 1, scale: scale ?? 1)
         guard own == nil || own == scenario.load.clock || scenario.steps.isEmpty else {
             throw Failure.usage(
-                "another speed or beginning of the day would move the faults to other times: change 'load' in the "
-                    + "scenario instead")
+                "--day or --faster gives the day another beginning or speed, which would move the scenario's faults to "
+                    + "other times: change 'load' in the scenario instead")
         }
     }
 }

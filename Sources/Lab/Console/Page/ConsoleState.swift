@@ -14,7 +14,7 @@ package struct ConsoleState: Sendable {
     private var snapshot: ClusterSnapshot?
     /// Why the last poll failed; `nil` = it did not.
     private var error: String?
-    private var lastSecond: LoadInterval?
+    private var lastSeconds: [LoadInterval] = []
     private var history = ConsoleHistory()
     private var traffic = Traffic()
     private var clearing: ClearingSnapshot?
@@ -31,11 +31,11 @@ package struct ConsoleState: Sendable {
         }
         events.compare(snapshot, with: self.snapshot)
         // What the first poll finds may be of a load that has ended long ago.
-        if let second = snapshot.load, self.snapshot != nil, second != lastSecond {
+        for second in snapshot.load where self.snapshot != nil && !lastSeconds.contains(second) {
             traffic.add(second, at: Double(snapshot.time) / 1e9)
             history.add(second, at: Double(snapshot.time) / 1e9)
         }
-        lastSecond = snapshot.load ?? lastSecond
+        if !snapshot.load.isEmpty { lastSeconds = snapshot.load }
         self.snapshot = snapshot
         error = nil
         history.add(snapshot)

@@ -66,8 +66,8 @@ package struct ClusterSnapshot: Sendable {
     package var faults: [ActiveFault]
     /// Whether the nodes take faults of links, disks and clocks. Other faults are always possible.
     package var allowsFaults: Bool
-    /// The last second that a load of this workspace has measured. It stays the same after the load has ended.
-    package var load: LoadInterval?
+    /// The last seconds that a load of this workspace has measured. They stay the same after the load has ended.
+    package var load: [LoadInterval] = []
 
     /// - Parameter workspace: the commands on the page name it.
     package init(

@@ -84,16 +84,18 @@ package actor LiveConsoleSource: ConsoleSource {
         var snapshot = try await ClusterSnapshot(
             time: time, workspace: workspace, status: status, faults: supervisor.faults(),
             allowsFaults: status.isElsewhere == true ? status.allowsFaults : workspace.state().allowFaults)
-        snapshot.load = lastSecondOfLoad()
+        snapshot.load = lastSecondsOfLoad()
         return snapshot
     }
 
     /// Only a sender knows how long its payments take. The file's existence asks loads to write their figures into it.
-    private func lastSecondOfLoad() -> LoadInterval? {
-        if let text = FileStore.read(workspace.loadFile) { return try? JSON.decode(LoadInterval.self, from: text.utf8) }
+    private func lastSecondsOfLoad() -> [LoadInterval] {
+        if let text = FileStore.read(workspace.loadFile) {
+            return (try? JSON.decode([LoadInterval].self, from: text.utf8)) ?? []
+        }
         try? FileStore.makeDirectory(workspace.logDirectory, mode: 0o700, in: workspace.root)
         try? FileStore.write([], to: workspace.loadFile, mode: 0o644)
-        return nil
+        return []
     }
 
     // MARK: - Settlement

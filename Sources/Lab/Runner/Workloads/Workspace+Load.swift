@@ -50,8 +50,14 @@ extension Workspace {
         configuration.largestDebit = state.hasBanks ? Population.smallAmount : floorLimits.min() ?? .max
         let running = try supervision()?.children.filter(\.isRunning) ?? []
         configuration.processes = running.filter { $0.node != nil || $0.name.hasPrefix("bank") }.map(\.pid)
+        // The console polls the file, and the last seconds of a load follow each other at once.
+        let latest: Mutex<[LoadInterval]> = Mutex([])
         configuration.second = { [loadFile] second in
-            if FileStore.exists(loadFile) { try? FileStore.write(JSON.bytes(second), to: loadFile, mode: 0o644) }
+            let seconds: [LoadInterval] = latest.withLock {
+                $0 = $0.suffix(3) + [second]
+                return $0
+            }
+            if FileStore.exists(loadFile) { try? FileStore.write(JSON.bytes(seconds), to: loadFile, mode: 0o644) }
         }
         return configuration
     }

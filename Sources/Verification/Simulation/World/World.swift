@@ -167,7 +167,7 @@ package final class World {
     }
 
     /// The counters of a node's process, by the node's position; `nil` if it does not run.
-    package func metrics(of node: Int) -> EngineMetrics? { machines[node].engine?.metrics }
+    package func distributions(of node: Int) -> EngineDistributions? { machines[node].engine?.distributions }
 
     func machine(_ node: NodeID) -> Machine { machines[Int(node.rawValue) - 1] }
 
