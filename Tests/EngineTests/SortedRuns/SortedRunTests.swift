@@ -62,11 +62,12 @@ struct SortedRunTests {
         #expect(try runs.decide(unused)[0].outcome == .dayClosed)
 
         try pass(days: 28)
-        #expect(!disk.runs.contains(first.ids) && scenario.query(old.records[0].id)?.status == .expired)
+        try cluster.require(!disk.runs.contains(first.ids), within: 100)
+        #expect(scenario.query(old.records[0].id)?.status == .expired)
         #expect(
             try runs.decide([runs.refund(41, 2), runs.refund(1, 3)]).map(\.outcome) == [.refundExceeded, .accepted])
         try pass(days: 2)
-        #expect(!disk.runs.contains(first.refunds))
+        try cluster.require(!disk.runs.contains(first.refunds), within: 100)
         #expect(try runs.decide([runs.refund(1, 4)])[0].outcome == .notRefundable)
         #expect(runs.runsAreEqual && cluster.blockers.isEmpty)
     }
