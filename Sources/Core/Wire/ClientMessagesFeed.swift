@@ -117,8 +117,10 @@ public struct FeedFrame {
 
     /// Copies of the lines.
     public var lines: [PaymentNotification] {
-        (0..<count).map {
-            bytes.loadUnaligned(fromByteOffset: $0 * PaymentNotification.size, as: PaymentNotification.self)
+        if count == 0 { return [] }
+        return [PaymentNotification](unsafeUninitializedCapacity: count) { lines, initialized in
+            UnsafeMutableRawBufferPointer(lines).copyMemory(from: bytes)
+            initialized = count
         }
     }
 
