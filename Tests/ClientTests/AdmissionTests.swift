@@ -143,6 +143,13 @@ struct AdmissionTests {
         #expect(try #require(waits.max()) < 700)
     }
 
+    @Test mutating func aRoundTripThatARestartedLeaderMeasuredUnderLoadIsNoDistance() throws {
+        run(2_000, offering: [1: 5])
+        world.cluster.quorumRoundTrip = 900
+        run(8_000, offering: [1: 20])
+        #expect(try #require(waits.suffix(10_000).max()) < 600)
+    }
+
     @Test mutating func aSlightOverloadIsNoLongerWay() throws {
         (latency, capacity) = (100, 16)
         run(2_000, offering: [1: 10])

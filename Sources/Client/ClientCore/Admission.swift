@@ -113,7 +113,7 @@ struct Admission {
     mutating func advance(to now: MonotonicTime) {
         endReservations(now)
         guard now - sample.began >= Self.period, let shortest = sample.shortest else { return }
-        base.distance = sample.distance?.milliseconds ?? base.distance
+        if let distance = sample.distance { base.note(distance: distance.milliseconds) }
         let hasNewWay = base.measureReplies(
             shortest: shortest.milliseconds, isWindowSmallest: window <= Self.smallestWindow,
             isWindowFull: sample.peak >= window)

@@ -21,9 +21,10 @@ struct BaseDelay {
     /// a queue from its first payment on. Only `distance` raises them at once.
     private(set) var reply = Admission.target / 2
     private(set) var response = 0.0
-    /// The round trips from the client to the leader, and from there to its quorum, in milliseconds. Both are the
-    /// shortest that were measured beside the payments, so they contain no queue of these.
-    var distance: Double = 0
+    /// The round trips from the client to the leader, and from there to its quorum, in milliseconds. This is the
+    /// shortest sum so far, because a node that starts on a busy machine measures its queues with them.
+    private var shortestDistance: Double?
+    private var distance: Double { shortestDistance ?? 0 }
     private var detour = Detour()
     /// When the replies last went on after a pause of more than a period. If a burst came before that pause too, the
     /// milliseconds by which it exceeded the period.
@@ -38,6 +39,8 @@ struct BaseDelay {
     ///
     /// - Parameter withResponse: whether the payments also wait for their banks.
     func total(withResponse: Bool) -> Double { reply + burstWait + (withResponse ? max(response, burstWait) : 0) }
+
+    mutating func note(distance: Double) { shortestDistance = min(shortestDistance ?? distance, distance) }
 
     mutating func replied(after wait: Span, now: MonotonicTime) {
         if case let pause = min(now - repliedAt, wait), pause > Admission.period {
