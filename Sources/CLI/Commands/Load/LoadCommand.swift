@@ -115,7 +115,8 @@ struct LoadCommand: AsyncParsableCommand {
             let isOverload: Bool = Array(result.refused.keys) == [RefusalCode.overloaded.name]
             let advice: String =
                 isOverload
-                ? "the rate was more than the cluster carried" : "'suanpan cluster status' shows what is wrong now"
+                ? "the cluster did not carry this rate: try a lower --rate"
+                : "'suanpan cluster status' shows what is wrong now"
             let reason: String = result.refusal ?? advice
             Terminal.note("\(unserved); \(reason)")
         }
