@@ -22,7 +22,7 @@ struct BaseDelay {
     private(set) var reply = Admission.target / 2
     private(set) var response = 0.0
     /// The round trips from the client to the leader, and from there to its quorum, in milliseconds. This is the
-    /// shortest sum so far, because a node that starts on a busy machine measures its queues with them.
+    /// shortest sum so far, because a node that starts on a busy machine may take its queues for distance.
     private var shortestDistance: Double?
     private var distance: Double { shortestDistance ?? 0 }
     private var detour = Detour()

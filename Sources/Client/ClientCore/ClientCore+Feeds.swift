@@ -13,8 +13,8 @@ extension ClientCore {
     private static let feedBit: UInt64 = 1 << 63
     /// How long a feed stays at a replica that serves it. While nodes keep failing, moves would only add to the load.
     private static let shortestStay: MonotonicTime.Span = .seconds(10)
-    /// A feed that moves has to catch up, and at a busy leader that takes seconds in which banks get no request. So it
-    /// moves only after a time in which no reply has queued for longer.
+    /// A feed that moves has to catch up, and banks get no request meanwhile. At a busy leader that may take long. So
+    /// a feed moves only if, for the last `time`, no reply has waited longer than `queue` beyond its distance.
     private static let calm: (queue: MonotonicTime.Span, time: MonotonicTime.Span) = (.milliseconds(25), .seconds(1))
 
     /// Subscribes to a participant's notifications. The events come in `ClientOutput.feeds` with this token.

@@ -52,7 +52,7 @@ extension Engine {
         return parts
     }
 
-    /// Moves those bytes into an empty array. The connection keeps its old storage, so nothing is allocated.
+    /// Moves those bytes into an empty array. The connection reuses that array's storage, so nothing is allocated.
     package func takeOutput(_ id: ConnectionID, into parts: inout [OutputQueue.Part]) {
         links.takeOutput(id, into: &parts)
     }

@@ -70,6 +70,7 @@ final class NodeContext {
         severity: EngineEvent.Severity? = nil
     ) {
         if let counter = kind.counter {
+            // A key path into `metrics` itself would make Swift check every access to it at run time.
             var counted: EngineMetrics = metrics
             counted[keyPath: counter] += 1
             metrics = counted

@@ -254,6 +254,7 @@ final class Group {
 }
 
 extension RaftReplica {
+    /// From another module, `Fence.contains` is a call through a protocol witness.
     fileprivate var lacksState: Bool { fence.rawValue & Fence.noState.rawValue != 0 }
 }
 
