@@ -92,6 +92,19 @@ struct RankingTests {
         #expect(shard.leader != 0 && shard.leader != nil)
     }
 
+    @Test("the slow links of a successor do not hide the leader's stalled disk")
+    func stallBehindSlowLinks() throws {
+        let shard = try Shard()
+        shard.cluster.slow(shard.nodes[1], to: [shard.nodes[2]], Pace(milliseconds: 500))
+        shard.run(seconds: 5)
+        shard.cut([0, 2])
+        shard.syncs[0] = Self.never
+        shard.run(seconds: 0.8)
+        #expect(!shard[0].gaveWay(because: .stalled))
+        shard.run(seconds: 0.7)
+        #expect(shard[0].gaveWay(because: .stalled))
+    }
+
     @Test("a leader that waits for a stalled disk gives way to a follower with other voters", arguments: [3, 5])
     func quorumBeyondReach(replicas: Int) throws {
         let shard = try Shard(replicas: replicas)

@@ -94,7 +94,7 @@ extension Placement {
 
     /// A leader is judged leniently: only by what holds it up now.
     ///
-    /// - Returns: for how long slow links or disks hold it up.
+    /// - Returns: for how long slow links or disks hold it up. A successor's quorum must be far faster than that.
     private func assessLeader(_ group: Group, _ members: Membership, areAllPeersQuick: Bool) -> Span {
         // A disk that is slow all the time still works. Voters beyond this leader's reach have nothing to write, so
         // they may only seem faster, and two leaders would hand the shard back and forth.
@@ -104,7 +104,12 @@ extension Placement {
             return age >= Limits.slowSync && age > heartbeat.longestSync * Lag.factor ? age : .zero
         }
         var handicaps = handicaps(of: group)
-        let ownStall = handicaps[.stalled] ? replicas.persists.age(now: now) : .zero
+        var ownStall = handicaps[.stalled] ? replicas.persists.age(now: now) : .zero
+        // Full links must not hide a stalled disk. If every other disk is far faster, a successor's pace is the lag of
+        // its links, which is bounded, unlike the stall. So any pace below the stall is enough.
+        if replicas.persists.hasStalled(now: now), links.peers.allSatisfy({ $0.syncTime * Lag.factor < ownStall }) {
+            ownStall = ownStall * Lag.factor
+        }
         let mayBeSlow =
             !areAllPeersQuick
             && quorumTime(group, members) { $0.quality.lag.atMost + stall(of: $0) } ?? .zero > Lag.harmless

@@ -400,10 +400,11 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
         guard node.state == .running else { return [] }
         let own = groups.filter { $0.leader != nil && $0.replicas.contains(node.id) }
         if node.hasStalledDisk { return own.map(\.id) }
+        let behind: Set<ShardID> = Set((node.catchingUp ?? []) + fetchingRuns(node))
         return own.filter { group in
             // A leader that is slow to reach has not said what it knows.
             let isUnknown = node.lag == nil && !nodes.contains { $0.id == group.leader && $0.state == .slow }
-            return isUnknown || ((node.catchingUp ?? []) + fetchingRuns(node)).contains(group.id)
+            return isUnknown || behind.contains(group.id)
         }.map(\.id)
     }
 
