@@ -78,7 +78,9 @@ struct NewClusterOptions: ParsableArguments {
     @Option(help: "Closed business days whose payments are kept, 1 to 30 (default 2).") var retainedDays: Int?
     @Option(help: "A topology file instead of these numbers.", completion: .file(extensions: ["yaml"]))
     var topology: String?
-    @Option(help: "A simulated one-way latency between all cities, as in 20ms.", transform: cityLatency)
+    @Option(
+        help: "A simulated one-way latency between all cities, as in 20ms. It replaces that of --topology.",
+        transform: cityLatency)
     var latency: Double?
     @Option(help: "The city of all leaders (default: they are spread over the nodes).") var leaders: String?
     @Option(help: "The base port: with 7400, node 3 has 7403 and 7413 (default: a free block).")

@@ -43,7 +43,8 @@ struct TrafficOptions: ParsableArguments {
     var city: String?
     @Option(help: "A day's times and rates, in place of --rate.", completion: .file(extensions: ["csv"]))
     var day: String?
-    @Option(in: DayCurve.speeds, help: "How many times faster the day is played (default 1).") var faster: Double?
+    @Option(in: DayCurve.speeds, help: "How many times faster the day is played (default: the scenario's, or 1).")
+    var faster: Double?
     @Option(in: DayCurve.scales, help: "The factor for the day's rates (default 1).") var scale: Double?
 
     func apply(to scenario: inout Scenario, hasRate: Bool) throws {
