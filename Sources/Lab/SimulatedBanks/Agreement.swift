@@ -43,10 +43,7 @@ package struct Agreement: Hashable, Sendable {
         guard debit.id.debtor == signing.debtor, debit.id.instructing == signing.instructing,
             debit.debtorAccount == account
         else { return .agreementMissing }
-        switch status {
-        case .signing, .active: break
-        case .ended, .void: return .agreementMissing
-        }
+        guard status == .signing || status == .active else { return .agreementMissing }
         if validUntil != .none, debit.id.day > validUntil { return .agreementExpired }
         return maximumAmount != 0 && debit.amount > maximumAmount ? .accountLimitExceeded : nil
     }

@@ -61,20 +61,17 @@ package final class AgreementBook {
     ///
     /// - Parameter isSigned: whether the signing was accepted.
     package func conclude(_ number: UInt64, isSigned: Bool) throws(Failure) {
-        guard let agreement = try find(number), agreement.status == .signing || !isSigned else { return }
-        try change(agreement, to: isSigned ? .active : .void)
+        guard var agreement = try find(number), agreement.status == .signing || !isSigned else { return }
+        agreement.status = isSigned ? .active : .void
+        try write(agreement)
     }
 
     /// Ends an agreement, if a bank keeps it with these parties.
     package func end(_ id: AgreementID) throws(Failure) {
-        guard let agreement = try find(id.number), AgreementID(id.number, of: agreement.signing) == id else { return }
-        if agreement.status != .ended { try change(agreement, to: .ended) }
-    }
-
-    private func change(_ agreement: Agreement, to status: Agreement.Status) throws(Failure) {
-        var changed = agreement
-        changed.status = status
-        try write(changed)
+        guard var agreement = try find(id.number), AgreementID(id.number, of: agreement.signing) == id else { return }
+        guard agreement.status != .ended else { return }
+        agreement.status = .ended
+        try write(agreement)
     }
 
     // MARK: - The file

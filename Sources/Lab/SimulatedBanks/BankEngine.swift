@@ -113,12 +113,8 @@ final class BankEngine: ClientDriverOwner {
 
     func driverWillSend(_ driver: ClientDriver, now: MonotonicTime, isTick: Bool) {
         guard phase != .ended else { return }
-        responder.release(at: milliseconds(now))
-        while let batch = responder.nextBatch() {
-            let taken = driver.submit(
-                responder.responses(of: batch), identity: responder.identity(of: batch), deadline: now + Self.timeout,
-                token: UInt64(batch), now: now)
-            responder.sent(batch, taken: taken)
+        responder.send(at: milliseconds(now)) { responses, identity, token in
+            driver.submit(responses, identity: identity, deadline: now + Self.timeout, token: token, now: now)
         }
         if isTick { poll(now) }
     }

@@ -98,16 +98,17 @@ struct BankResponder {
 
     // MARK: - Responses
 
-    mutating func release(at milliseconds: UInt64) { queue.release(at: milliseconds, into: &outbox) }
-
-    /// The next batch of responses that has to leave now.
-    mutating func nextBatch() -> Int? { outbox.next() }
-    func responses(of batch: Int) -> [Instruction] { outbox.responses(of: batch) }
-    func identity(of batch: Int) -> Int { outbox.lane(of: batch) / 2 }
-
-    /// The client has taken the first `taken` responses of a batch. It leaves responses out only if the cluster has
-    /// been silent for a long time. Their payments end with a timeout.
-    mutating func sent(_ batch: Int, taken: Int) { outbox.end(outbox.responses(of: batch).count - taken, of: batch) }
+    /// Sends the responses that are due, in batches.
+    ///
+    /// - Parameter submit: returns how many responses the client has taken. It leaves some out only if the cluster has
+    ///   been silent for a long time. Their payments end with a timeout.
+    mutating func send(at milliseconds: UInt64, submit: ([Instruction], _ identity: Int, _ token: UInt64) -> Int) {
+        queue.release(at: milliseconds, into: &outbox)
+        while let batch = outbox.next() {
+            let taken: Int = submit(outbox.responses(of: batch), outbox.lane(of: batch) / 2, UInt64(batch))
+            outbox.end(outbox.responses(of: batch).count - taken, of: batch)
+        }
+    }
 
     /// - Parameter mayRepeat: whether a response without a result is sent again.
     mutating func ended(_ completions: [Completion], mayRepeat: Bool) throws(Failure) {

@@ -53,6 +53,13 @@ package struct Child: Codable, Hashable, Sendable {
 
     static let consoleName = "console"
 
+    /// The card link's process. It is ready when it has signed on.
+    package static let cardLink = Child(name: "card-link", arguments: ["gateway", "card-link"], reportsReady: true)
+    package static let issuer = Child(name: "issuer", arguments: ["simulate", "issuer"], reportsReady: true)
+
+    /// Whether the supervisor starts it again if it dies.
+    var isRevived: Bool { gateway != nil || self == .cardLink || self == .issuer }
+
     /// The child's name for use in a sentence.
     var title: String { node.map { "node \($0)" } ?? gateway.map { "gateway \($0)" } ?? "the process '\(name)'" }
 
@@ -182,13 +189,4 @@ package struct Supervision: Codable, Sendable {
 
     /// The oldest fault that keeps this child from running.
     func fault(stopping name: String) -> ActiveFault? { faults.first { $0.stops(name) } }
-}
-
-extension Child {
-    /// The card link's process. It is ready when it has signed on.
-    package static let cardLink = Child(name: "card-link", arguments: ["gateway", "card-link"], reportsReady: true)
-    package static let issuer = Child(name: "issuer", arguments: ["simulate", "issuer"], reportsReady: true)
-
-    /// Whether the supervisor starts it again if it dies.
-    var isRevived: Bool { gateway != nil || self == .cardLink || self == .issuer }
 }

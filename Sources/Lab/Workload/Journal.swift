@@ -51,14 +51,12 @@ final class LineFile: Sendable {
     }
 
     private func write(_ bytes: [UInt8]) {
-        bytes.withUnsafeBytes { bytes in
-            var rest = bytes
-            while !rest.isEmpty {
-                let count = Glibc.write(descriptor, rest.baseAddress, rest.count)
-                if count < 0, errno == EINTR { continue }
-                guard count > 0 else { return failure.store(errno, ordering: .relaxed) }
-                rest = UnsafeRawBufferPointer(rebasing: rest[count...])
-            }
+        var rest: ArraySlice<UInt8> = bytes[...]
+        while !rest.isEmpty {
+            let count: Int = rest.withUnsafeBytes { Glibc.write(descriptor, $0.baseAddress, $0.count) }
+            if count < 0, errno == EINTR { continue }
+            guard count > 0 else { return failure.store(errno, ordering: .relaxed) }
+            rest = rest.dropFirst(count)
         }
     }
 

@@ -141,7 +141,7 @@ extension LoadEngine {
 }
 
 extension RecordResult {
-    fileprivate var finalOutcome: Outcome? {
+    var finalOutcome: Outcome? {
         if case .decided(let decision) = self { decision.outcome } else { nil }
     }
 

@@ -20,9 +20,7 @@ extension LoadEngine {
     /// The reply to a note has come.
     func noted(_ note: Completion, _ now: MonotonicTime) {
         queriesInFlight -= 1
-        var isFirst = false
-        if case .decided(let decision) = note.result { isFirst = decision.outcome == .noted }
-        guard let next = payers?.noted(note.token, isFirst: isFirst) else { return }
+        guard let next = payers?.noted(note.token, isFirst: note.result.finalOutcome == .noted) else { return }
         let elapsed = (now - start).nanoseconds
         // This payment counts in the rate: a new purchase is left out for it.
         schedule.taken()

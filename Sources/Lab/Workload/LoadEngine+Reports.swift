@@ -45,7 +45,8 @@ extension LoadEngine {
         // After a wait, the last interval has the replies that the user has waited for. It may be very short. Its rates
         // would then be much higher than its counts.
         if isWaitReported { interval.seconds = max(interval.seconds, configuration.intervalSeconds) }
-        if interval.isLong(for: configuration.intervalSeconds) { configuration.live(interval.text) }
+        // A very short last interval has only the replies of the last moment.
+        if interval.seconds > configuration.intervalSeconds / 10 { configuration.live(interval.text) }
     }
 
     /// Whether no bank has responded for about a second, although a payment waits longer than a bank usually takes.

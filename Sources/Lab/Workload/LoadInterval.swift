@@ -55,6 +55,10 @@ package struct LoadInterval: Codable, Hashable, Sendable {
         return Availability(served: served, unserved: causes.filter { $0.value > 0 })
     }
 
+    private static var counts: [WritableKeyPath<LoadInterval, UInt64>] {
+        [\.offered, \.sent, \.accepted, \.rejected, \.blamed, \.refused, \.unknown, \.late, \.notSent, \.slow]
+    }
+
     /// Joins intervals that follow one another into one. Its p50 is the median of their p50 values, and its p99 is the
     /// highest of their p99 values.
     package init(joining parts: [LoadInterval], number: Int) {
@@ -63,16 +67,7 @@ package struct LoadInterval: Codable, Hashable, Sendable {
         netP99Ms = parts.compactMap(\.netP99Ms).max()
         for part in parts.dropLast() {
             seconds += part.seconds
-            offered += part.offered
-            sent += part.sent
-            accepted += part.accepted
-            rejected += part.rejected
-            blamed += part.blamed
-            refused += part.refused
-            unknown += part.unknown
-            late += part.late
-            notSent += part.notSent
-            slow += part.slow
+            for count in Self.counts { self[keyPath: count] += part[keyPath: count] }
             p99Ms = max(p99Ms, part.p99Ms)
             maxMs = max(maxMs, part.maxMs)
             generatorBusy += part.generatorBusy
@@ -80,9 +75,6 @@ package struct LoadInterval: Codable, Hashable, Sendable {
         p50Ms = parts.filter { $0.maxMs > 0 }.map(\.p50Ms).median ?? 0
         generatorBusy /= Double(max(parts.count, 1))
     }
-
-    /// False for a very short last interval. It has only the replies of the last moment.
-    func isLong(for wanted: Double) -> Bool { seconds > wanted / 10 }
 
     private static let columns = ["time   ", "offered/s", "accepted/s", "p50 ms", "p99 ms", "in flight", "generator"]
 
@@ -115,9 +107,7 @@ package struct LoadInterval: Codable, Hashable, Sendable {
         parts[0] = indent + parts[0]
         return ([figures] + parts.wrapped(indent: indent)).joined(separator: "\n")
     }
-}
 
-extension LoadInterval {
     static let csvHeader =
         "second,offered,sent,accepted,rejected,refused,unknown,late,notSent,p50Ms,p99Ms,maxMs,inFlight,generatorBusy\n"
 

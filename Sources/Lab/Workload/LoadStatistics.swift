@@ -44,7 +44,9 @@ struct LoadStatistics {
     /// `Histogram.reset` is not specialised for its counts, and takes much longer than a copy of this one.
     private let empty = LoadStatistics.histogram()
     private var sections: [String: Histogram<UInt64>] = [:]
-    private var apart: DebtorStatistics
+    /// The debtor that is measured apart, or `none`, and the latencies of its payments by outcome.
+    private let debtor: ParticipantID
+    private var apart: [Outcome: Histogram<UInt64>] = [:]
     var service: ServiceMeter
     /// `nil` = the load has no table of banks.
     var banks: BankMeter?
@@ -77,7 +79,7 @@ struct LoadStatistics {
 
     /// - Parameter debtor: its payments have statistics of their own.
     init(shards: Int, apart debtor: ParticipantID?) {
-        apart = DebtorStatistics(of: debtor ?? ParticipantID.none)
+        self.debtor = debtor ?? ParticipantID.none
         service = ServiceMeter(shards: shards)
         slowest = SlowestPayments(shards: shards)
         acceptedByShard = Array(repeating: 0, count: shards)
@@ -98,7 +100,7 @@ struct LoadStatistics {
         failed.reset()
         slowest = SlowestPayments(shards: acceptedByShard.count)
         sections = [:]
-        apart = DebtorStatistics(of: apart.debtor)
+        apart = [:]
         from = elapsed
         intervalStart = now
         busyBefore = suanpan_thread_cpu_nanoseconds()
@@ -147,9 +149,10 @@ struct LoadStatistics {
                 acceptedByShard[shard] += 1
             }
             guard isMeasured else { return }
-            if id.debtor == apart.debtor, let outcome = decision.outcome {
+            if id.debtor == debtor, let outcome = decision.outcome {
                 total.record(latency)
-                return apart.ended(outcome, microseconds: latency)
+                apart[outcome, default: Self.histogram()].record(latency)
+                return
             }
             current.record(latency)
             outcomes[Int(decision.outcomeCode)] += 1
@@ -260,7 +263,9 @@ struct LoadStatistics {
         result.cpuMicrosPerTransaction = inTime.allDecided == 0 ? 0 : cpu / 1_000 / Double(inTime.allDecided)
         result.interrupted = interrupted
         result.unanswered = unanswered
-        result.apart = apart.outcomes
+        for (outcome, latencies) in apart {
+            result.apart[outcome.name] = .init(count: latencies.totalCount, p99Ms: Self.milliseconds(latencies, 99))
+        }
         return result
     }
 

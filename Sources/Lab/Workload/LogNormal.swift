@@ -28,10 +28,7 @@ package struct NormalSource {
 
     @inline(__always)
     package mutating func draw(_ random: inout SeededRandom) -> Double {
-        if let value = spare {
-            spare = nil
-            return value
-        }
+        if let value = spare.take() { return value }
         while true {
             let x = 2 * random.fraction() - 1
             let y = 2 * random.fraction() - 1

@@ -1,3 +1,4 @@
+import DequeModule
 import SuanpanClearingModel
 
 /// The payers of a load whose payments have failed. Some of them resume, and pay for the same purchase again.
@@ -22,26 +23,15 @@ package struct Payers: Sendable {
     /// Payers who repair the same kind of cause. All of them need the same time, so they stand in the order of time.
     private struct Queue: Sendable {
         let repair: PayerBehaviour.Repair
-        private var waiting: [(due: UInt64, purchase: Purchase)] = []
-        /// The first one who still waits.
-        private var first = 0
-
-        init(_ repair: PayerBehaviour.Repair) { self.repair = repair }
+        var waiting: Deque<(due: UInt64, purchase: Purchase)> = []
 
         mutating func join(_ purchase: Purchase, at time: UInt64) {
             waiting.append((time + UInt64(repair.seconds * 1e9), purchase))
         }
 
         mutating func next(at time: UInt64) -> Purchase? {
-            guard first < waiting.count, waiting[first].due <= time else { return nil }
-            let purchase = waiting[first].purchase
-            first += 1
-            // Removing one at a time would move all others each time.
-            if first * 2 >= waiting.count {
-                waiting.removeFirst(first)
-                first = 0
-            }
-            return purchase
+            guard let first = waiting.first, first.due <= time else { return nil }
+            return waiting.removeFirst().purchase
         }
     }
 
@@ -55,13 +45,13 @@ package struct Payers: Sendable {
     package private(set) var figures = PayerFigures()
 
     package init(_ behaviour: PayerBehaviour, seed: UInt64) {
-        queues = behaviour.repairs.map { Queue($0) }
+        queues = behaviour.repairs.map { Queue(repair: $0) }
         random = SeededRandom(seed: seed)
     }
 
     /// Begins a new measurement. Purchases that have failed before do not count, so their payers give up.
     package mutating func begin() {
-        queues = queues.map { Queue($0.repair) }
+        queues = queues.map { Queue(repair: $0.repair) }
         named = [:]
         successors = []
         figures = PayerFigures()

@@ -94,9 +94,7 @@ package struct Planter: Sendable {
 
     package var key: PlantedKey {
         var csv = CSVWriter(["attempt", "pattern", "participant", "account", "payment"])
-        var complete = 0
         for (index, attempt) in attempts.enumerated() where attempt.stages.isEmpty {
-            complete += 1
             for suspect in attempt.suspects {
                 let row = ["\(index + 1)", attempt.pattern.rawValue, "\(suspect.participant)", suspect.token.tokenText]
                 for (id, transfer) in attempt.accepted where transfer.payer == suspect || transfer.payee == suspect {
@@ -104,7 +102,7 @@ package struct Planter: Sendable {
                 }
             }
         }
-        return PlantedKey(csv: csv.text, complete: complete, attempts: attempts.count)
+        return PlantedKey(csv: csv.text, complete: attempts.count(where: \.stages.isEmpty), attempts: attempts.count)
     }
 }
 

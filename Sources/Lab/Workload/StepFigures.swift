@@ -17,13 +17,6 @@ package struct StepFigures: Codable, Hashable, Sendable {
     /// Of the payments that were sent, within 1%. 0 = there were none.
     package var p50Ms = 0.0
     package var p99Ms = 0.0
-
-    package init(number: Int, begin: Double, seconds: Double, rate: Double) {
-        self.number = number
-        self.begin = begin
-        self.seconds = seconds
-        self.rate = rate
-    }
 }
 
 extension [StepFigures] {
@@ -101,13 +94,11 @@ struct StepMeter {
         return zip(plan.steps.indices, [0] + ends).filter { $1 < end || availabilities[$0].offered > 0 }.map {
             let (position, begin) = ($0, seconds($1))
             let stepEnd = seconds(position < ends.count ? min(ends[position], end) : end)
-            var step = StepFigures(
+            return StepFigures(
                 number: position + 1, begin: begin, seconds: max(0, stepEnd - begin).rounded(places: 3),
-                rate: plan.steps[position].rate ?? 0)
-            step.availability = availabilities[position]
-            step.p50Ms = LoadStatistics.milliseconds(waits[position], 50)
-            step.p99Ms = LoadStatistics.milliseconds(waits[position], 99)
-            return step
+                rate: plan.steps[position].rate ?? 0, availability: availabilities[position],
+                p50Ms: LoadStatistics.milliseconds(waits[position], 50),
+                p99Ms: LoadStatistics.milliseconds(waits[position], 99))
         }
     }
 }

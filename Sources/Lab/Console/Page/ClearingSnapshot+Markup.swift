@@ -32,12 +32,8 @@ extension ClearingSnapshot {
                 return "<tr><td>\(number)</td><td>\(state)</td>\(cells)</tr>\n"
             }
         }
-        let head: Markup = """
-            <tr><th>window</th><th>state</th><th class='number'>payments</th><th class='number'>gross value</th>\
-            <th class='number'>due at cut-off</th></tr>
-
-            """
-        return table("Settlement windows", [head] + rows)
+        let numbers: [String] = ["payments", "gross value", "due at cut-off"]
+        return titled("Settlement windows", .table(["window", "state"], numbers: numbers, rows))
     }
 
     /// The cells of one row for each currency.
@@ -60,18 +56,14 @@ extension ClearingSnapshot {
         let rows = group.map { one -> Markup in
             let bar = Bars([(value: Double(one.net), look: one.net < 0 ? .orange : .blue)], from: -end, to: end)
             let amount = Money(one.net.magnitude, currency: one.currency)
-            return row(one.participant, bar, "\(one.net < 0 ? debtor : creditor) \(amount)")
+            let text: String = "\(one.net < 0 ? debtor : creditor) \(amount)"
+            return "<tr>\(names.cell(one.participant))<td>\(bar.markup)</td><td class='number'>\(text)</td></tr>\n"
         }
-        return table("Net positions in \(Money.letters(group[0].currency)), window \(netWindow)", rows)
+        let title: String = "Net positions in \(Money.letters(group[0].currency)), window \(netWindow)"
+        return titled(title, "<table>\n\(rows)</table>\n")
     }
 
-    private func row(_ participant: ParticipantID, _ bar: Bars, _ text: String) -> Markup {
-        "<tr>\(names.cell(participant))<td>\(bar.markup)</td><td class='number'>\(text)</td></tr>\n"
-    }
-
-    private func table(_ title: String, _ rows: [Markup]) -> Markup {
-        "<div>\n<h3>\(title)</h3>\n<table>\n\(rows)</table>\n</div>\n"
-    }
+    private func titled(_ title: String, _ table: Markup) -> Markup { "<div>\n<h3>\(title)</h3>\n\(table)</div>\n" }
 }
 
 extension [ParticipantID: String] {

@@ -71,12 +71,8 @@ extension ConsoleHistory {
             lines.append(line("still waiting", .thin, \.waitingMs))
         }
         let scale = Scale.logarithmic(for: [10, 100] + lines.flatMap(\.points).compactMap(\.y))
-        guard !loads.isEmpty else {
-            return Chart(
-                "End-to-end latency: start a load to measure it", [], on: axis, scale: scale,
-                text: Readable.milliseconds)
-        }
-        return Chart("End-to-end latency", lines, on: axis, scale: scale, text: Readable.milliseconds)
+        let title: String = loads.isEmpty ? "End-to-end latency: start a load to measure it" : "End-to-end latency"
+        return Chart(title, loads.isEmpty ? [] : lines, on: axis, scale: scale, text: Readable.milliseconds)
     }
 
     private func uptimeChart(_ now: Double, _ axis: Axis) -> Chart {

@@ -46,6 +46,7 @@ struct HealthPanel {
     private var ledgerChecks: Gauge {
         let name = "Ledger checks"
         let audit = "to check every payment: suanpan audit"
+        let blockers: [Blocker.Kind] = status.blockers?.map(\.reason.kind) ?? []
         var findings: [String] = []
         if status.stoppedCredits != nil {
             findings.append("a credit stream between shards has halted, so some creditors are not credited")
@@ -54,7 +55,7 @@ struct HealthPanel {
             node.notVoting.contains { $0.reason.why.hasPrefix(NodeStatus.NotVoting.contradiction) }
         }
         if !wrong.isEmpty { findings.append("state differs from the quorum: \(wrong.map(\.id).named)") }
-        if status.blockers?.contains(where: { $0.reason.kind == .forked }) == true {
+        if blockers.contains(.forked) {
             findings.append("the log of a shard has forked, so acknowledged payments may be lost")
         }
         if !findings.isEmpty { return gauge(name, "mismatch", .bad, findings + [audit]) }
@@ -64,10 +65,7 @@ struct HealthPanel {
         if status.health.level == .down {
             return gauge(name, "unknown", .doubt, ["a shard that is down checks nothing, and its credits wait", audit])
         }
-        let areCreditsLate = status.blockers?.contains {
-            [.creditsDelayed, .windowNotClosing].contains($0.reason.kind)
-        }
-        guard areCreditsLate != true else {
+        if blockers.contains(.creditsDelayed) || blockers.contains(.windowNotClosing) {
             return gauge(name, "no mismatch", .doubt, ["credits between shards are late", audit])
         }
         return gauge(name, "no mismatch", .good, ["replicas agree, and credits flow", audit])

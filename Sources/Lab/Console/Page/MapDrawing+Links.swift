@@ -1,6 +1,7 @@
 import SuanpanClearingModel
 import SuanpanReports
 import SuanpanWire
+import SuanpanWorkload
 
 extension MapDrawing {
     /// The lines of more cities would hide the texts.
@@ -43,11 +44,10 @@ extension MapDrawing {
 
     /// The median over all pairs of nodes, in milliseconds. `nil` = no node knows it.
     private func roundTrip(_ ones: [NodeID], _ others: [NodeID]) -> Double? {
-        let times = snapshot.status.nodes.flatMap { node -> [Double] in
+        snapshot.status.nodes.flatMap { node -> [Double] in
             let peers = ones.contains(node.id) ? others : others.contains(node.id) ? ones : []
             return (node.speed?.links ?? []).filter { peers.contains(NodeID($0.peer)) }.map(\.roundTripMs)
-        }.sorted()
-        return times.isEmpty ? nil : times[times.count / 2]
+        }.median
     }
 
     /// Whether an injected partition leaves a node no other node to reach.

@@ -44,7 +44,7 @@ package struct PaymentSample: Sendable {
         for line in lines where line.payment.kind?.isPayment == true {
             guard line.decision.outcome == .reserved else {
                 ended.append(line)
-                if line.decision.outcome?.isSilence == true { note(line, nil) }
+                if line.decision.outcome?.blamesBank == true { note(line, nil) }
                 continue
             }
             guard let bank = line.payment.authoriser else { continue }
@@ -71,7 +71,7 @@ package struct PaymentSample: Sendable {
                 add([request])
             } else {
                 let micros = Double(end.ledgerTime.rawValue) - Double(request.decision.ledgerTime.rawValue)
-                note(PaymentNotification(end, request.payment), outcome.isSilence ? nil : micros / 1e3)
+                note(PaymentNotification(end, request.payment), outcome.blamesBank ? nil : micros / 1e3)
             }
         }
         let oldest = Double(max(now, latest.first?.decision.ledgerTime ?? now).rawValue) - Traffic.seconds * 1e6
@@ -132,12 +132,5 @@ package struct PaymentSample: Sendable {
                 """
         }
         return .table(["UTC", "debtor", "creditor", "outcome"], numbers: ["amount"], rows)
-    }
-}
-
-extension Outcome {
-    /// Whether the authoriser has not responded to this payment, or to earlier ones.
-    fileprivate var isSilence: Bool {
-        [.debtorTimeout, .creditorTimeout, .debtorOffline, .creditorOffline].contains(self)
     }
 }

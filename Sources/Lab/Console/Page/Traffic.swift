@@ -95,9 +95,8 @@ struct Traffic: Sendable {
             return ["\(decided.counted("payment")) decided\(causes)", "start a load to measure the availability"]
         }
         let share: Double = Double(load.served) / Double(offered)
-        let causes: [String] = [waiting > 0 ? "\(waiting.grouped) waiting" : nil, load.availability.causes].compactMap {
-            $0
-        }
+        let stillWaiting: String? = waiting > 0 ? "\(waiting.grouped) waiting" : nil
+        let causes: [String] = [stillWaiting, load.availability.causes].compactMap { $0 }
         let reasons: String = causes.isEmpty ? "" : ": \(causes.joined(separator: ", "))"
         let atBanks: UInt64 = load.blamed > 0 ? 0 : UInt64(counts.filter(\.key.blamesBank).values.reduce(0, +))
         let banks: String = atBanks == 0 ? "" : " (\(atBanks.grouped) of them failed at a stopped or slow bank)"

@@ -93,9 +93,7 @@ extension ActiveFault {
                 parts: nodes.map { Part(node: $0, faults: faults) })
         }
     }
-}
 
-extension ActiveFault {
     /// The fault as a run reports it: `pause of node 1, which led 4 shards, for 3 s`.
     ///
     /// - Parameter led: how many shards its nodes led just before it.

@@ -46,9 +46,8 @@ struct FaultyLinks {
                 (2...ring.count - 2).map { (from: ring[index], to: ring[(index + $0) % ring.count]) }
             }
         case .clients(let target):
-            let inside = try target.nodes(in: status)
-            text = "between \(inside.named) and all clients"
-            nodes = inside
+            nodes = try target.nodes(in: status)
+            text = "between \(nodes.named) and all clients"
             directions = []
         }
     }

@@ -18,9 +18,7 @@ extension NodeFaults {
             links.sort { $0.peer < $1.peer }
         }
     }
-}
 
-extension NodeFaults {
     /// The `peer` of a link that stands for all clients.
     static let clients: UInt32 = 0
 
