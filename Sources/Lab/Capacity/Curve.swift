@@ -25,24 +25,17 @@ package struct Curve: Sendable {
     private static let light = 0.25
 
     let loss: Trial.Loss
-    let slo: ServiceLevelObjective
+    private(set) var slo: ServiceLevelObjective
     /// The lowest rate first.
     let trials: [Trial]
     /// The cores that each node could use. `nil` = no limit.
-    private let cpus: Double?
-
-    init(_ trials: [Trial], loss: Trial.Loss, _ slo: ServiceLevelObjective, cpus: Double?) {
-        self.trials = trials.filter { $0.loss == loss }.sorted { $0.rate < $1.rate }
-        self.loss = loss
-        self.slo = slo
-        self.cpus = cpus
-    }
+    let cpus: Double?
 
     /// The same trials, judged by another limit for the latency.
     func within(milliseconds: Double) -> Curve {
-        var other = slo
-        other.milliseconds = milliseconds
-        return Curve(trials, loss: loss, other, cpus: cpus)
+        var other: Curve = self
+        other.slo.milliseconds = milliseconds
+        return other
     }
 
     /// The fastest trial that the cluster has kept up with, whatever the latency was.

@@ -31,8 +31,7 @@ package struct GatewayAdvice: Codable, Hashable, Sendable {
         let (memory, disk) = (count * cost.residentBytes, kept * cost.eventBytes)
         let used: [Resource: Double] = [.cores: cores, .memory: memory, .disk: disk]
         let filled = requirements.machine.sizes.reduce(0.0) { max($0, (used[$1.key] ?? 0) / $1.value) }
-        let sets = survival == .nothing ? 1 : survival == .both ? 3 : 2
-        self.sets = sets
+        sets = survival == .nothing ? 1 : survival == .both ? 3 : 2
         gateways = Int(count)
         sizes = [.cores: count, .memory: Resource.memory.size(for: memory), .disk: Resource.disk.size(for: disk)]
         let forSet = max(1, Int((filled / Sizing.usable).rounded(.up)))

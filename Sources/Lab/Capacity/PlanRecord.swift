@@ -58,9 +58,7 @@ package struct PlanRecord: Codable, Hashable, Sendable {
     var loss: Trial.Loss { trials.first { $0.loss != .nothing }?.loss ?? .nothing }
 
     /// - Parameter slo: `nil` = the SLO of the run.
-    package func curve(_ loss: Trial.Loss, _ slo: ServiceLevelObjective? = nil) -> Curve {
-        Curve(trials.filter(\.purpose.isUsual), loss: loss, slo ?? requirements.slo, cpus: cpus)
-    }
+    package func curve(_ loss: Trial.Loss, _ slo: ServiceLevelObjective? = nil) -> Curve { curve(loss, of: nil, slo) }
 
     /// The curve after the measured loss, without a limit for the latency. It shows what ends the throughput.
     var throughputCurve: Curve { curve(loss).within(milliseconds: .infinity) }
@@ -74,9 +72,11 @@ package struct PlanRecord: Codable, Hashable, Sendable {
     /// The curve without the trials that check it. Its capacity is the prediction.
     package func fittedCurve(_ loss: Trial.Loss) -> Curve { curve(loss, of: .curve) }
 
-    /// The curve of the trials with one purpose.
-    func curve(_ loss: Trial.Loss, of purpose: Trial.Purpose, _ slo: ServiceLevelObjective? = nil) -> Curve {
-        Curve(trials.filter { $0.purpose == purpose }, loss: loss, slo ?? requirements.slo, cpus: cpus)
+    /// The curve of the trials with one purpose. `nil` = all usual ones.
+    func curve(_ loss: Trial.Loss, of purpose: Trial.Purpose?, _ slo: ServiceLevelObjective? = nil) -> Curve {
+        let own: [Trial] = trials.filter { purpose == nil ? $0.purpose.isUsual : $0.purpose == purpose }
+            .filter { $0.loss == loss }
+        return Curve(loss: loss, slo: slo ?? requirements.slo, trials: own.sorted { $0.rate < $1.rate }, cpus: cpus)
     }
 
     /// What two plans are compared by.

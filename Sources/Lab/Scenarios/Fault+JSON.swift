@@ -25,7 +25,7 @@ extension Fault {
         }
         let block = try value.block("the fault", keys: [kind.name])
         // Nobody knows here which nodes exist, and how much traffic the links have.
-        let reader = FaultFormat(cluster: nil, rate: 0)
+        let reader = FaultFormat(layout: NodeLayout(cluster: nil), rate: 0)
         self = try reader.fault(kind, try block.required(kind.name))
         // Whoever may use the console must not run any program of the machine.
         if case .restart(_, _?) = self {

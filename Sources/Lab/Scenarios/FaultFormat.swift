@@ -15,12 +15,10 @@ struct FaultFormat {
     private static let paceKeys = ["delay", "bandwidth"]
     private static let diskKeys = ["node", "stall", "slow", "full", "fail-write", "fail-sync"]
 
-    /// Says which nodes, cities and shards exist. `nil` = this is known only when the scenario runs.
-    let cluster: Scenario.Cluster?
+    /// Says which nodes, cities and shards exist, with the nodes that the steps above have added.
+    let layout: NodeLayout
     /// Payments per second.
     let rate: Int
-    /// The cities of the nodes that the steps above have added.
-    var added: [String] = []
 
     func fault(_ kind: Fault.Kind, _ value: YAMLValue) throws(ConfigurationError) -> Fault {
         if let text = try? value.text("the target"), let fault = Fault(kind, service: text) { return fault }
@@ -99,15 +97,15 @@ struct FaultFormat {
         for item in value.items ?? [value] { words.append(try item.text("the target")) }
         let text = words.joined(separator: ",")
         guard let target = Target(text) else { throw value.error("'\(text)' is no target", "give \(Target.forms)") }
-        guard let cluster else { return target }
-        let nodes: [NodeID] = NodeLayout(cluster: cluster, addedCities: added).nodes(of: target) ?? []
+        guard let cluster = layout.cluster else { return target }
+        let nodes: [NodeID] = layout.nodes(of: target) ?? []
         switch target {
         case .node, .list:
-            let count: Int = cluster.nodes + added.count
+            let count: Int = cluster.nodes + layout.addedCities.count
             guard let node = nodes.first(where: { Int($0.rawValue) > count }) else { break }
             throw value.error("the cluster has no node \(node)", "its nodes are 1 to \(count)")
         case .city(let name) where nodes.isEmpty:
-            let known = Set(cluster.places.map(\.city) + added).sorted().joined(separator: ", ")
+            let known = Set(layout.cities).sorted().joined(separator: ", ")
             throw value.error("the cluster has no city '\(name)'", "its cities are \(known)")
         case .dataCentre(let name) where nodes.isEmpty:
             let known = cluster.dataCentres.joined(separator: ", ")
@@ -130,14 +128,13 @@ struct FaultFormat {
         let block = value.keys == nil ? nil : try value.block("'add-node'", keys: ["city", "count", "rebalance"])
         let names = try block?.required("city") ?? value
         let count = try block?["count"]?.number("count", in: 1...Limits.maximumNodes) ?? 1
-        let known = (cluster?.places.map(\.city) ?? []) + added
         var cities: [String] = []
         for item in names.items ?? [names] {
             let name = try item.text("the city")
             guard name.wholeMatch(of: #/[A-Za-z][A-Za-z0-9-]{0,59}/#) != nil else {
                 throw item.error("'\(name)' is no city", "give a name, as in Beijing or {city: Beijing, count: 2}")
             }
-            cities += repeatElement(known.first { $0.lowercased() == name.lowercased() } ?? name, count: count)
+            cities += repeatElement(layout.cities.first { $0.spells(name) } ?? name, count: count)
         }
         guard !cities.isEmpty else { throw names.error("no city is given", "name one, as in Beijing") }
         return .addNode(cities: cities, rebalance: try block?["rebalance"]?.flag("rebalance") ?? true)
@@ -167,7 +164,7 @@ struct FaultFormat {
 
     private func around(_ value: YAMLValue) throws(ConfigurationError) -> Fault.Links {
         if (try? value.text("")) == "ring" {
-            guard cluster?.nodes ?? 4 > 3 else {
+            guard layout.cluster?.nodes ?? 4 > 3 else {
                 throw value.error("in a ring of so few nodes, all are neighbours", "use at least 4 nodes")
             }
             return .ring
@@ -200,7 +197,7 @@ struct FaultFormat {
 
     /// About how much one node sends to another: the payments of all shards that it leads.
     private var linkBytesPerSecond: Double {
-        let shape = cluster ?? Scenario.Cluster()
+        let shape = layout.cluster ?? Scenario.Cluster()
         let led = (shape.shards + shape.nodes - 1) / shape.nodes
         return Double(rate) * Self.bytesOfRecord * Double(led) / Double(shape.shards)
     }
@@ -227,12 +224,11 @@ struct FaultFormat {
                 "give 'stall: 800ms', 'slow: 20ms', 'full: true', 'fail-write: 1' or 'fail-sync: 1'")
         }
         if let delay = block["slow"] { return .disk(node, .slow(milliseconds: try milliseconds(delay, "slow"))) }
-        if let count = block["fail-write"] {
-            return .disk(node, .failWrite(try count.number("fail-write", in: 1...1_000_000)))
+        func operation(_ key: String) throws(ConfigurationError) -> Int? {
+            try block[key]?.number(key, in: 1...1_000_000)
         }
-        if let count = block["fail-sync"] {
-            return .disk(node, .failSync(try count.number("fail-sync", in: 1...1_000_000)))
-        }
+        if let number = try operation("fail-write") { return .disk(node, .failWrite(number)) }
+        if let number = try operation("fail-sync") { return .disk(node, .failSync(number)) }
         guard let full = block["full"] else { return .disk(node, .stall) }
         guard try full.flag("full") else { throw full.error("a disk that is not full is no fault", "write true") }
         return .disk(node, .full)

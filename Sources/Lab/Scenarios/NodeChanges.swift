@@ -6,6 +6,9 @@ struct NodeLayout {
     let cluster: Scenario.Cluster?
     var addedCities: [String] = []
 
+    /// The city of each node that is known.
+    var cities: [String] { (cluster?.places.map(\.city) ?? []) + addedCities }
+
     /// `nil` = the nodes are known only when the scenario runs.
     func nodes(of target: Target) -> [NodeID]? {
         switch target {

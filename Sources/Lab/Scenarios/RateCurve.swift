@@ -10,11 +10,6 @@ package struct RateCurve: Hashable, Sendable {
         package var isPercentage = false
         /// Only the last step may have none.
         package var seconds: Double?
-
-        package init(rate: Double, seconds: Double? = nil) {
-            self.rate = rate
-            self.seconds = seconds
-        }
     }
 
     /// Why a text is no curve.
@@ -69,8 +64,7 @@ package struct RateCurve: Hashable, Sendable {
             let range = isPercentage ? "1% to 1000% of the capacity" : "1 to 100000000 payments per second"
             throw Mistake(problem: "\(name) is out of range", remedy: "give \(range), or 0 for a pause")
         }
-        var step = Step(rate: abs(rate))
-        step.isPercentage = isPercentage && rate > 0
+        var step = Step(rate: abs(rate), isPercentage: isPercentage && rate > 0)
         guard fields.count == 2 else { return step }
         step.seconds = Double(seconds: Double(fields[1]) == nil ? "\(fields[1])" : "\(fields[1])s")?.rounded(places: 3)
         guard step.seconds ?? 0 > 0 else {

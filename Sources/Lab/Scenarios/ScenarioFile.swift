@@ -120,11 +120,9 @@ package enum ScenarioFile {
             cluster.cities = grid.description
             cluster.nodes = grid.count
         }
-        if let nodes = block["nodes"] { cluster.nodes = try nodes.number("nodes", in: 1...Limits.maximumNodes) }
-        if let shards = block["shards"] { cluster.shards = try shards.number("shards", in: 1...Limits.maximumShards) }
-        if let replicas = block["replicas"] {
-            cluster.replicas = try replicas.number("replicas", in: 1...Limits.maximumReplicas)
-        }
+        cluster.nodes = try block["nodes"]?.number("nodes", in: 1...Limits.maximumNodes) ?? cluster.nodes
+        cluster.shards = try block["shards"]?.number("shards", in: 1...Limits.maximumShards) ?? cluster.shards
+        cluster.replicas = try block["replicas"]?.number("replicas", in: 1...Limits.maximumReplicas) ?? cluster.replicas
         if let latency = block["latency"], case let seconds = try latency.seconds("latency", mayBeZero: true),
             seconds > 0
         {

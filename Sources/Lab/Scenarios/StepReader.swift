@@ -19,9 +19,7 @@ struct StepReader {
     private var lastNumbers: [Int] = []
     private var steps: [Scenario.Step] { scenario.steps }
     private var faults: FaultFormat {
-        FaultFormat(
-            cluster: scenario.cluster, rate: Int(scenario.load.rate?.highest ?? 0),
-            added: nodeChanges.layout.addedCities)
+        FaultFormat(layout: nodeChanges.layout, rate: Int(scenario.load.rate?.highest ?? 0))
     }
 
     static func read(_ value: YAMLValue, of scenario: Scenario) throws(ConfigurationError) -> [Scenario.Step] {

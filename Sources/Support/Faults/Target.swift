@@ -28,34 +28,23 @@ package enum Target: Codable, Hashable, Sendable, CustomStringConvertible {
 
     /// Reads one of the `forms`. Returns `nil` for any other text.
     package init?(_ text: String) {
-        let numbers = text.split(separator: ",", omittingEmptySubsequences: false).map { UInt32($0) ?? 0 }
-        if text == "all" {
-            self = .all
-        } else if text == "leader:busiest" {
-            self = .busiest
-        } else if text == "random" {
-            self = .random
-        } else if text.hasPrefix("city:"), text.count > 5 {
-            self = .city(String(text.dropFirst(5)))
-        } else if text.hasPrefix("data-centre:"), text.count > 12 {
-            self = .dataCentre(String(text.dropFirst(12)))
-        } else if text.hasPrefix("machine:"), text.count > 8 {
-            self = .machine(text.dropFirst(8).lowercased())
-        } else if let shard = Self.shard(in: text, after: "leader:") {
-            self = .leader(shard)
-        } else if let shard = Self.shard(in: text, after: "follower:") {
-            self = .follower(shard)
-        } else if !numbers.contains(0) {
+        let key: Substring = text.firstIndex(of: ":").map { text[...$0] } ?? text[...]
+        let name: String = String(text[key.endIndex...])
+        let shard: ShardID? = name == "directory" ? .directory : UInt16(name).map { ShardID($0) }
+        switch (key, shard) {
+        case ("all", _): self = .all
+        case ("random", _): self = .random
+        case ("city:", _) where !name.isEmpty: self = .city(name)
+        case ("data-centre:", _) where !name.isEmpty: self = .dataCentre(name)
+        case ("machine:", _) where !name.isEmpty: self = .machine(name.lowercased())
+        case ("leader:", _) where name == "busiest": self = .busiest
+        case ("leader:", let shard?): self = .leader(shard)
+        case ("follower:", let shard?): self = .follower(shard)
+        default:
+            let numbers = text.split(separator: ",", omittingEmptySubsequences: false).map { UInt32($0) ?? 0 }
+            guard !numbers.contains(0) else { return nil }
             self = numbers.count == 1 ? .node(NodeID(numbers[0])) : .list(numbers.map { NodeID($0) })
-        } else {
-            return nil
         }
-    }
-
-    private static func shard(in text: String, after prefix: String) -> ShardID? {
-        guard text.hasPrefix(prefix) else { return nil }
-        let name = text.dropFirst(prefix.count)
-        return name == "directory" ? .directory : UInt16(name).map { ShardID($0) }
     }
 
     /// The form that `init` reads.

@@ -49,13 +49,12 @@ extension Evaluation {
     /// Gives each outage and each lost leader to one fault (docs/reference/measurements.md).
     struct Causes {
         private let run: RunRecord
-        private let injected: [RunRecord.Fault]
         /// For each shard and for HTTPS, the events of the faults that touch it, in the order of time.
         private var events: [ShardID: [Event]] = [:]
 
         init(_ run: RunRecord) {
             self.run = run
-            injected = run.faults.filter { $0.failure == nil }
+            let injected: [RunRecord.Fault] = run.faults.filter { $0.failure == nil }
             let terms = Dictionary(grouping: run.leaderships ?? [], by: \.shard)
             for shard in Set(run.outages.map(\.shard)).union(terms.keys) {
                 let own: [Leadership] = terms[shard] ?? []
@@ -74,7 +73,7 @@ extension Evaluation {
                 let usualWait = outage.shard == .https ? run.certainOutage : run.outageResolution
                 let event = event(
                     in: outage.shard, before: outage.begin, orUntil: min(outage.begin + usualWait, outage.end))
-                let others = injected.filter { $0.number != event?.fault.number && $0.overlaps(outage) }
+                let others = run.faults.filter { $0.number != event?.fault.number && $0.overlaps(outage) }
                 let all: [Event] = event == nil ? events[outage.shard] ?? [] : []
                 let isAfterFault: Bool = all.first?.time ?? .infinity < outage.begin
                 return Stop(

@@ -5,15 +5,13 @@ extension Evaluation {
     /// The verdict on the user's program.
     struct Program: Sendable {
         /// As in `ProgramCheck`.
-        let cases: [ProgramMistake: [String]]
-        let traps: [(trap: Trap, result: TrapRecord.Result)]
+        private(set) var cases: [ProgramMistake: [String]] = [:]
+        private(set) var traps: [(trap: Trap, result: TrapRecord.Result)] = []
         /// What the program has done, and what the verdict leaves out.
-        let remarks: [Finding]
+        private(set) var remarks: [Finding] = []
 
         init(_ program: ProgramRecord, in run: RunRecord) {
             guard !run.interrupted else {
-                cases = [:]
-                traps = []
                 remarks = [Finding(.unknown, "the run was interrupted")]
                 return
             }
@@ -24,19 +22,17 @@ extension Evaluation {
                 remarks = [Finding(.unknown, "the ledger could not be read to its end, so no journal was compared")]
                 return
             }
-            var remarks = [Finding(.valid, check.summary)] + Self.gaps(check, traps, in: run)
+            remarks = [Finding(.valid, check.summary)] + gaps(check, in: run)
             if let text = check.uncomparedAmounts { remarks.append(Finding(.valid, text)) }
             if !program.traps.crashes.isEmpty, cases.values.contains(where: { !$0.isEmpty }) {
                 let text = "the program was killed and started again. It may then write its journal anew from its books"
                 remarks.append(Finding(.valid, text))
             }
-            self.remarks = Finding.merged(remarks)
+            remarks = Finding.merged(remarks)
         }
 
         /// Why the run has tested less than it was meant to.
-        private static func gaps(
-            _ check: ProgramCheck, _ traps: [(trap: Trap, result: TrapRecord.Result)], in run: RunRecord
-        ) -> [Finding] {
+        private func gaps(_ check: ProgramCheck, in run: RunRecord) -> [Finding] {
             var gaps: [Finding] = []
             if !check.hasJournal {
                 let text = "no journal: the program wrote nothing to $SUANPAN_JOURNAL, so its books were not checked"

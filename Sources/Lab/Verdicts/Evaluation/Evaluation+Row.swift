@@ -29,25 +29,21 @@ extension Evaluation {
 
         init(_ fault: RunRecord.Fault, _ stops: [Stop], _ failovers: [Failover], _ steady: SteadyState, isCutOff: Bool)
         {
+            self.fault = fault
             self.isCutOff = isCutOff
             self.failovers = failovers
             slowdown = fault.end.flatMap { end in fault.caughtUp.flatMap { steady.slowdown(from: end, to: $0) } }
             longestStop = stops.max { $0.outage.milliseconds < $1.outage.milliseconds }
             shardOutages = Dictionary(grouping: stops.map(\.outage), by: \.shard).sorted { $0.key < $1.key }
                 .compactMap { $0.value.max { $0.milliseconds < $1.milliseconds } }
+            figures = Outages([shardOutages.map(\.milliseconds)])
             func recover(from moment: Double?) -> SteadyState.Recovery? {
                 fault.failure == nil && steady.hasLoad ? moment.map(steady.recovery) : nil
             }
-            let recovery = recover(from: fault.begin)
-            let recoveryAfterHealing = recover(from: fault.end)
+            recovery = recover(from: fault.begin)
+            recoveryAfterHealing = recover(from: fault.end)
             let positions = [recovery, recoveryAfterHealing].compactMap { $0 }.flatMap { Array($0.tenths) }
-            let lateTenths = Set(positions.filter { steady.late(in: $0) > 0 })
-
-            self.fault = fault
-            figures = Outages([shardOutages.map(\.milliseconds)])
-            self.recovery = recovery
-            self.recoveryAfterHealing = recoveryAfterHealing
-            self.lateTenths = lateTenths
+            lateTenths = Set(positions.filter { steady.late(in: $0) > 0 })
             late = lateTenths.reduce(0) { $0 + steady.late(in: $1) }
         }
 

@@ -3,36 +3,33 @@ import SuanpanText
 extension Evaluation {
     /// Judges whether the money is right, and whether the cluster was healthy again in the end. Time plays no part.
     enum Safety {
-        static func findings(_ run: RunRecord, _ rows: [Row]) -> [Finding] {
-            let errors = ledgerErrors(run) + bookErrors(run) + gatewayErrors(run) + failures(run)
-            return Finding.merged(errors + gaps(run, rows) + gatewayGaps(run) + notes(run))
+        static func findings(_ run: RunRecord) -> [Finding] {
+            let errors: [String] = ledgerErrors(run) + bookErrors(run) + gatewayErrors(run) + failures(run)
+            return Finding.merged(errors.map { Finding(.failed, $0) } + gaps(run) + gatewayGaps(run) + notes(run))
         }
 
-        private static func ledgerErrors(_ run: RunRecord) -> [Finding] {
+        private static func ledgerErrors(_ run: RunRecord) -> [String] {
             var texts: [String] = []
             // The audit finds errors if no epoch explains a lost payment.
             let isExplained = run.scenario.acceptsLoss && run.audit?.verdict == .valid
             if let lost = run.lost, lost > 0, !isExplained { texts.append("payments lost: \(lost.grouped)") }
-            guard let audit = run.audit else { return texts.map { Finding(.failed, $0) } }
+            guard let audit = run.audit else { return texts }
             if audit.duplicated > 0 { texts.append("payments duplicated: \(audit.duplicated.grouped)") }
             if audit.imbalance != 0 { texts.append("the ledger does not balance") }
             if audit.verdict == .invalid {
                 texts.append("the audit found errors\(audit.problems.first.map { ", first: \($0)" } ?? "")")
             }
-            return texts.map { Finding(.failed, $0) }
+            return texts
         }
 
-        private static func bookErrors(_ run: RunRecord) -> [Finding] {
-            BookCheck.Part.allCases.compactMap { part in
-                run.mainPath.errors[part].map { Finding(.failed, "\(part)s: \($0)") }
-            }
+        private static func bookErrors(_ run: RunRecord) -> [String] {
+            BookCheck.Part.allCases.compactMap { part in run.mainPath.errors[part].map { "\(part)s: \($0)" } }
         }
 
-        private static func gatewayErrors(_ run: RunRecord) -> [Finding] {
+        private static func gatewayErrors(_ run: RunRecord) -> [String] {
             GatewayCheck.Invariant.allCases.compactMap { invariant in
                 guard let found = run.gateways?.violations[invariant] else { return nil }
-                let count = found.count.counted("violation")
-                return Finding(.failed, "gateways: \(count) of '\(invariant.text)', first: \(found.first)")
+                return "gateways: \(found.count.counted("violation")) of '\(invariant.text)', first: \(found.first)"
             }
         }
 
@@ -49,7 +46,7 @@ extension Evaluation {
         }
 
         /// What has failed around the payments.
-        private static func failures(_ run: RunRecord) -> [Finding] {
+        private static func failures(_ run: RunRecord) -> [String] {
             var texts = run.failures
             if let outage = run.lastingOutage, !run.scenario.mayStop, !run.hasFailedUndo {
                 texts.append("the cluster did not recover after the last fault: \(outage)")
@@ -58,14 +55,14 @@ extension Evaluation {
                 let other = (repeats.sent - repeats.same).grouped
                 texts.append("\(other) of \(repeats.sent.grouped) old ids did not get their first answer again")
             }
-            guard !run.isCutOff else { return texts.map { Finding(.failed, $0) } }
+            guard !run.isCutOff else { return texts }
             if run.faults.isEmpty, run.accepted == 0, !run.scenario.load.isIdle, run.disturbance == nil {
                 texts.append("no payment was accepted")
             }
             // Closed books say more, and do not depend on the speed of the machine.
             guard run.books == nil, run.lastingOutage == nil, run.unchecked?.contains(.books) != true,
                 run.disturbance == nil
-            else { return texts.map { Finding(.failed, $0) } }
+            else { return texts }
             if let feeds = run.feeds, feeds.lines < run.load.acceptedInTime {
                 texts.append(
                     "the subscribers received only \(feeds.lines) notifications: each payment needs at least one")
@@ -77,44 +74,39 @@ extension Evaluation {
                     "only \(windows.settled) windows were settled in \(Int(windows.seconds)) s, and window "
                         + "\(windows.open) is open")
             }
-            return texts.map { Finding(.failed, $0) }
+            return texts
         }
 
         /// What was not tested, or not checked.
-        private static func gaps(_ run: RunRecord, _ rows: [Row]) -> [Finding] {
-            var findings: [Finding] = []
-            if run.interrupted { findings.append(Finding(.unknown, "the run was interrupted")) }
-            findings += (run.unchecked ?? []).map { Finding(.unknown, $0.omission) }
+        private static func gaps(_ run: RunRecord) -> [Finding] {
+            var texts: [String] = run.interrupted ? ["the run was interrupted"] : []
+            texts += (run.unchecked ?? []).map(\.omission)
             if let audit = run.audit {
                 if audit.verdict == .unknown {
-                    let why = audit.unchecked.first.map { ": \($0)" } ?? ""
-                    findings.append(Finding(.unknown, "the audit could not check everything\(why)"))
+                    texts.append("the audit could not check everything\(audit.unchecked.first.map { ": \($0)" } ?? "")")
                 } else if audit.acknowledged == 0, run.load.accepted > 0 {
-                    findings.append(Finding(.unknown, "the audit found no payment in the journal of the load"))
+                    texts.append("the audit found no payment in the journal of the load")
                 }
             } else if run.confirmation == nil {
-                findings.append(Finding(.unknown, RunRecord.Check.audit.omission))
+                texts.append(RunRecord.Check.audit.omission)
             }
             if let confirmation = run.confirmation {
                 if confirmation.unchecked > 0 {
-                    let text = "accepted payments that could not be queried: \(confirmation.unchecked.grouped)"
-                    findings.append(Finding(.unknown, text))
+                    texts.append("accepted payments that could not be queried: \(confirmation.unchecked.grouped)")
                 } else if confirmation.accepted == 0, run.load.accepted > 0 {
-                    findings.append(Finding(.unknown, "the journal of the load has no accepted payment"))
+                    texts.append("the journal of the load has no accepted payment")
                 }
             }
             // A shard that has stopped cannot be queried.
             let mayBeUnknown = run.scenario.mayStop && run.lastingOutage != nil
             if run.unknown > 0, !mayBeUnknown {
-                findings.append(
-                    Finding(.unknown, "payments without an outcome, even after a query: \(run.unknown.grouped)"))
+                texts.append("payments without an outcome, even after a query: \(run.unknown.grouped)")
             }
-            for row in rows {
-                findings += row.fault.commandFailures.map { Finding(.unknown, $0, fault: row.number) }
-                guard let why = row.fault.failure else { continue }
-                findings.append(Finding(.unknown, "could not be injected: \(why)", fault: row.number))
+            let ofFaults: [Finding] = run.faults.flatMap { fault -> [Finding] in
+                let missing: [String] = fault.failure.map { ["could not be injected: \($0)"] } ?? []
+                return (fault.commandFailures + missing).map { Finding(.unknown, $0, fault: fault.number) }
             }
-            return findings
+            return texts.map { Finding(.unknown, $0) } + ofFaults
         }
 
         /// What a run on other machines has left out.

@@ -22,7 +22,6 @@ extension Evaluation {
         let rows: [Row]
         let stops: [Stop]
         let steady: SteadyState
-        private var overloads: [RunRecord.Span<ShardID>] { run.overloads }
 
         var findings: [Finding] {
             let disturbed = (run.disturbance?.texts ?? []).map { Finding(.inconclusive, $0) }
@@ -107,10 +106,8 @@ extension Evaluation {
             let measured = expected == nil ? load.unexcused.availability : whole
             if isLow(measured) {
                 let figure = "availability \(measured.text)\(expected == nil ? load.unexcusedSuffix : load.suffix)"
-                return [
-                    Finding(
-                        .failed, "\(figure); the limit is \((percent / 100).percentRoundedDown)", topic: "availability")
-                ]
+                let limit: String = (percent / 100).percentRoundedDown
+                return [Finding(.failed, "\(figure); the limit is \(limit)", topic: "availability")]
             }
             guard isLow(whole), !load.excuse.isEmpty else { return [] }
             let rest = measured.offered == 0 ? "" : "; at other times it was \(measured.percent)"
@@ -131,11 +128,9 @@ extension Evaluation {
         private var lateCredits: [Finding] {
             let expected = run.scenario.longestCreditDelay
             guard let limit = expected ?? usual(Self.creditDelay) else { return [] }
+            let excused: [RunRecord.Span<ShardID>] = expected == nil ? run.withoutQuorum + run.overloads : []
             return PayeeWaits.Kind.allCases.compactMap { kind in
-                guard
-                    let (shard, seconds) = run.longestWait(
-                        for: kind, without: expected == nil ? run.withoutQuorum + overloads : []),
-                    seconds > limit
+                guard let (shard, seconds) = run.longestWait(for: kind, without: excused), seconds > limit
                 else { return nil }
                 let what = kind == .credits ? "credits from shard \(shard) waited" : "shard \(shard) closed no window"
                 let figure = "\(what) for \(Fixed(seconds, 1)) s\(expected == nil ? quorumNote : "")"
@@ -257,13 +252,13 @@ extension Evaluation {
         private func usualTime(_ limit: Double) -> Double? { run.unlimited == nil ? usual(limit) : nil }
 
         private var quorumNote: String {
-            overloads.isEmpty ? run.withoutQuorum.isEmpty ? "" : " with a quorum" : " without excuse"
+            run.overloads.isEmpty ? run.withoutQuorum.isEmpty ? "" : " with a quorum" : " without excuse"
         }
 
         private func unexcusedSeconds(_ outage: Outage) -> Double {
             let excuses =
                 outage.shard == .https
-                ? run.httpsExcuses : run.withoutQuorum.filter { $0.of == outage.shard } + overloads
+                ? run.httpsExcuses : run.withoutQuorum.filter { $0.of == outage.shard } + run.overloads
             return excuses.secondsOutside(from: outage.begin, to: outage.end).rounded(places: 4)
         }
     }

@@ -19,12 +19,8 @@ extension Evaluation {
             let term = terms.last { $0.firstSeen <= outage.begin } ?? terms.first
             let faults = ((stop.event.map { [$0.fault] } ?? []) + stop.others).flatMap { fault -> [Line] in
                 let end = fault.end.flatMap { $0 <= outage.end ? [($0, "fault \(fault.number) ends")] : nil }
-                return [
-                    (
-                        fault.begin,
-                        "fault \(fault.number): \(Evaluation.lines(fault.text, width: 62).joined(separator: " "))"
-                    )
-                ] + (end ?? [])
+                let text: String = Evaluation.lines(fault.text, width: 62).joined(separator: " ")
+                return [(fault.begin, "fault \(fault.number): \(text)")] + (end ?? [])
             }
             let ends: [Line] = [
                 (max(outage.begin, stop.event?.time ?? 0), "the shard serves no payment"),

@@ -28,12 +28,11 @@ package struct Evaluation: Sendable {
         (stops, failovers) = (causes.stops, causes.failovers)
         let stopsOfRows = Dictionary(grouping: stops, by: \.event?.fault.number)
         let failoversOfRows = Dictionary(grouping: failovers, by: \.event?.fault.number)
-        let rows = run.faults.map {
+        rows = run.faults.map {
             Row($0, stopsOfRows[$0.number] ?? [], failoversOfRows[$0.number] ?? [], steady, isCutOff: run.isCutOff)
         }
         self.run = run
-        self.rows = rows
-        safetyFindings = Safety.findings(run, rows)
+        safetyFindings = Safety.findings(run)
         let service = Service(run: run, rows: rows, stops: stops, steady: steady)
         serviceFindings = service.findings
         worstOutage = service.worstOutage

@@ -41,9 +41,7 @@ package struct JUnit: Sendable {
 
     /// Adds a test case for each check. Its text is the message, unless it is valid.
     package mutating func add(_ checks: [(name: String, verdict: Verdict, text: String)], named name: String) {
-        add(
-            checks.map { ($0.name, $0.verdict == .valid ? [] : [Finding($0.verdict, $0.text)]) }, named: name,
-            remarks: [])
+        add(checks.map { ($0.name, $0.verdict == .valid ? [] : [Finding($0.verdict, $0.text)]) }, named: name)
     }
 
     /// Adds a run that has ended with an error, and has measured nothing.

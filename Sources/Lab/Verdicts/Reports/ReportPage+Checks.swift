@@ -34,10 +34,8 @@ extension ReportPage {
         let isLive = run.isCutOff || run.hasFailedUndo ? nil : run.lastingOutage == nil
         let isResolved = run.isCutOff ? nil : run.unknown == 0
         let gateways = (run.scenario.gateways == nil ? [] : GatewayCheck.Invariant.allCases).map { invariant in
-            let check = run.gateways
-            let sent = run.gateways?.sent ?? 0
-            return row(
-                "Gateways: \(invariant.text).", sent.counted("id"), check.map { $0.violations[invariant] == nil })
+            let holds: Bool? = run.gateways.map { $0.violations[invariant] == nil }
+            return row("Gateways: \(invariant.text).", (run.gateways?.sent ?? 0).counted("id"), holds)
         }
         let check = run.mainPath
         let parts = BookCheck.Part.allCases.filter { check.counts[$0] ?? 0 > 0 || check.errors[$0] != nil }.map {
