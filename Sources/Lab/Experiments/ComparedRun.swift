@@ -10,7 +10,7 @@ struct ComparedRun: Sendable {
     /// The name of the scenario.
     let name: String
     /// What tables call it, such as the name of its folder.
-    var label: String = ""
+    let label: String
     let verdict: Verdict
     let reasons: [String]
     /// Of a series, the medians.
@@ -28,7 +28,6 @@ struct ComparedRun: Sendable {
     var exclusions: [String] = []
     var count: Int = 1
 
-    var run: RunRecord? { records.count == 1 ? records[0] : nil }
     /// `valid, with exclusions` must not look like `valid`.
     var hasExclusions: Bool { verdict == .valid && !exclusions.isEmpty }
     /// Release 0.1.0 left the payments of a failed bank out of its percentiles.
@@ -37,8 +36,8 @@ struct ComparedRun: Sendable {
     subscript(figure name: String) -> RunFigure? { figures.first { $0.name == name } }
 
     /// The runs of one file, or a series as one.
-    static func all(in files: [RunFile]) -> [ComparedRun] {
-        let runs: [ComparedRun] = files.flatMap(all)
+    static func all(in files: [RunFile], label: String) -> [ComparedRun] {
+        let runs: [ComparedRun] = files.flatMap { all(in: $0, label: label) }
         guard files.count > 1 else { return runs }
         /// What differs between the runs has all its values.
         func values(_ part: KeyPath<ComparedRun, [String: String]>) -> [String: String] {
@@ -58,7 +57,7 @@ struct ComparedRun: Sendable {
         }
         return [
             ComparedRun(
-                name: Set(runs.map(\.name)).count == 1 ? runs[0].name : "series",
+                name: Set(runs.map(\.name)).count == 1 ? runs[0].name : "series", label: label,
                 verdict: .worst(of: runs.map(\.verdict)), reasons: Set(runs.flatMap(\.reasons)).sorted(),
                 figures: medians.compactMap { $0 }, spreads: spreads, conditions: values(\.conditions),
                 keys: values(\.keys), title: runs[0].title, records: runs.flatMap(\.records),
@@ -66,21 +65,21 @@ struct ComparedRun: Sendable {
         ]
     }
 
-    private static func all(in file: RunFile) -> [ComparedRun] {
+    private static func all(in file: RunFile, label: String) -> [ComparedRun] {
         if let plan = file.plan {
             let forecast: Forecast = Forecast(plan, plan.requirements)
             return [
                 ComparedRun(
-                    name: "plan", verdict: forecast.verdict, reasons: forecast.conclusion, figures: plan.figures,
-                    conditions: plan.allConditions)
+                    name: "plan", label: label, verdict: forecast.verdict, reasons: forecast.conclusion,
+                    figures: plan.figures, conditions: plan.allConditions)
             ]
         }
         return file.runs.map { run in
             let evaluation: Evaluation = Evaluation(run)
             return ComparedRun(
-                name: run.name, verdict: evaluation.verdict, reasons: evaluation.reasons, figures: run.figures,
-                conditions: run.allConditions, keys: run.scenario.keys, title: evaluation.title, records: [run],
-                exclusions: evaluation.exclusions)
+                name: run.name, label: label, verdict: evaluation.verdict, reasons: evaluation.reasons,
+                figures: run.figures, conditions: run.allConditions, keys: run.scenario.keys, title: evaluation.title,
+                records: [run], exclusions: evaluation.exclusions)
         }
     }
 

@@ -26,13 +26,10 @@ extension RunComparison {
             <p class='soft'>\(noise)</p>
             \(doubts)\(groups.map(Self.tables))
             """
-        let runs: [(label: String, run: RunRecord)] = groups.flatMap(\.runs).compactMap { one in
-            one.run.map { (one.label, $0) }
-        }
-        if groups.count == 1, runs.count == groups[0].runs.count {
-            let frame = ReportPage.Frame(runs.map(\.run))
-            body += "\(runs.map { Self.timeline($0.label, $0.run, frame) })"
-            body += ReportPage.outages(runs.map { ($0.label, Evaluation($0.run)) })
+        if groups.count == 1, case let runs = groups[0].runs, runs.allSatisfy({ $0.records.count == 1 }) {
+            let frame = ReportPage.Frame(runs.flatMap(\.records))
+            body += "\(runs.map { Self.timeline($0.label, $0.records[0], frame) })"
+            body += ReportPage.outages(runs.map { ($0.label, Evaluation($0.records[0])) })
         }
         return Page(title: title, body: body).html
     }

@@ -74,13 +74,7 @@ package struct RunComparison: Sendable {
     package init(old: RunFile, new: RunFile) { self.init([("old", [old]), ("new", [new])]) }
 
     package init(_ sides: [Side]) {
-        let all: [[ComparedRun]] = sides.map { side in
-            ComparedRun.all(in: side.files).map { run in
-                var labelled: ComparedRun = run
-                labelled.label = side.label
-                return labelled
-            }
-        }
+        let all: [[ComparedRun]] = sides.map { ComparedRun.all(in: $0.files, label: $0.label) }
         let isSingle: Bool = all.allSatisfy { $0.count == 1 }
         groups = all[all.count - 1].map { run in all.compactMap { $0.first { isSingle || $0.name == run.name } } }
             .filter { $0.count == all.count }.map(Group.init)

@@ -79,19 +79,14 @@ package struct Shrinker {
     }
 
     private mutating func run(_ faults: [Int]) async throws -> Bool {
-        var candidate: Candidate = self[faults]
-        let before: Int = candidate.failures
-        switch try await attempt(faults) {
-        case .stopped: throw Stopped()
-        case .passed: break
-        case .failed(let named): (candidate.failures, smallest, suspects) = (before + 1, faults, named)
-        }
-        candidate.runs += 1
-        if let known = candidates.firstIndex(where: { $0.faults == faults }) {
-            candidates[known] = candidate
-        } else {
-            candidates.append(candidate)
-        }
-        return candidate.failures > before
+        let outcome: Attempt = try await attempt(faults)
+        if case .stopped = outcome { throw Stopped() }
+        let position: Int = candidates.firstIndex { $0.faults == faults } ?? candidates.endIndex
+        if position == candidates.endIndex { candidates.append(Candidate(faults: faults)) }
+        candidates[position].runs += 1
+        guard case .failed(let named) = outcome else { return false }
+        candidates[position].failures += 1
+        (smallest, suspects) = (faults, named)
+        return true
     }
 }

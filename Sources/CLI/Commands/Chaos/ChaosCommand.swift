@@ -47,9 +47,6 @@ struct DrawOptions: ParsableArguments {
             """, transform: { try RateCurve(reading: $0) })
     var rate: RateCurve?
 
-    /// Whether there is a flag that a file makes useless.
-    var isForDrawing: Bool { seed != nil || profile != nil || duration != nil }
-
     /// The chosen seed, or a new one.
     var firstSeed: UInt64 { seed ?? Clocks.wall().milliseconds % 1_000_000 }
 

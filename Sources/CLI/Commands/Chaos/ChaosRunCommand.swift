@@ -96,7 +96,7 @@ struct ChaosRunCommand: AsyncParsableCommand {
             _ = try scenario.bankTable?.newParticipants()
         }
         if dryRun {
-            guard count == nil, output.isDefault else {
+            guard count == nil, !output.format.json, output.junit == nil else {
                 throw Failure.usage("--dry-run prints one scenario as YAML: leave out --count, --json and --junit")
             }
             for name in scenario.files.keys.sorted() {
@@ -202,7 +202,7 @@ struct ChaosRunCommand: AsyncParsableCommand {
             }
             return try await selected(draw.scenario(seed: seed, for: location.workspace))
         }
-        if draw.isForDrawing {
+        guard draw.seed == nil, draw.profile == nil, draw.duration == nil else {
             throw Failure.usage("\(file) defines the faults: leave out --seed, --profile and --for")
         }
         var scenario: Scenario

@@ -10,9 +10,6 @@ struct EvaluationOutput: ParsableArguments {
     var junit: String?
     @OptionGroup var format: OutputOptions
 
-    /// Whether the user asks for neither JUnit nor JSON.
-    var isDefault: Bool { junit == nil && !format.json }
-
     /// Finds a file that cannot be written before the work begins.
     func check() throws(Failure) { try OutputFile.requireWritable(junit, flag: "junit") }
 

@@ -166,7 +166,9 @@ struct LoadCommand: AsyncParsableCommand {
         var scenario: Scenario = Scenario(name: "")
         scenario.load.rate = rate == "max" ? nil : try curve(rate ?? "10000")
         try traffic.apply(to: &scenario, hasRate: rate != nil)
-        let plan = try plan(scenario.load)
+        var wanted: Scenario.Load = scenario.load
+        wanted.warmUp = warmUp?.seconds ?? 0
+        let plan = try plan(wanted)
         let payers = try resuming.behaviour()
         try OutputFile.requireWritable(journal, flag: "journal")
         try OutputFile.requireWritable(series, flag: "series")
@@ -181,30 +183,23 @@ struct LoadCommand: AsyncParsableCommand {
             throw Failure.usage(
                 "--connections \(connections): give \(nodes) or more, any of the \(nodes) nodes may lead")
         }
-        load.mix = try mix ?? usualMix(location.workspace)
+        wanted.mix = try mix ?? usualMix(location.workspace)
         load.payers = payers
         load.plants = plant != nil
         load.journalPath = journal
         load.seriesPath = series
-        var wanted: Scenario.Load = scenario.load
-        (wanted.mix, wanted.credits, wanted.authorise, wanted.largestDebtor) = (
-            load.mix, credits, authorise, largestDebtor
-        )
-        (wanted.seed, wanted.batch, wanted.connections, wanted.warmUp) = (
-            seed, batch, connections, warmUp?.seconds ?? 0
-        )
+        (wanted.credits, wanted.authorise, wanted.largestDebtor) = (credits, authorise, largestDebtor)
+        (wanted.seed, wanted.batch, wanted.connections) = (seed, batch, connections)
         (wanted.perShard, wanted.perConnection, wanted.inFlight) = (perShard, perConnection, inFlight)
         try wanted.configure(&load)
         if load.mix == .clearing { try location.workspace.addVisitors(to: &load) }
         return load
     }
 
-    private func plan(_ wanted: Scenario.Load) throws(Failure) -> LoadPlan {
-        if inFlight != nil, wanted.rate != nil {
+    private func plan(_ load: Scenario.Load) throws(Failure) -> LoadPlan {
+        if inFlight != nil, load.rate != nil {
             throw Failure.usage("--in-flight goes with --rate max: at a rate, payments leave when due")
         }
-        var load: Scenario.Load = wanted
-        load.warmUp = warmUp?.seconds ?? 0
         let written = (load.rate?.lastBegin ?? 0) + (load.rate?.steps.last?.seconds ?? 30)
         let plan = load.plan(seconds: duration?.seconds ?? written)
         if let all = load.rate?.steps.count, plan.steps.count < all {

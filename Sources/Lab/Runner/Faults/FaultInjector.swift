@@ -141,7 +141,8 @@ final class FaultInjector {
         await cancel()
         guard run.experiment.heals, !open.isEmpty else { return }
         do {
-            try await run.testbed.healAll(isInterrupted: run.record.interrupted)
+            // After an interruption, a disposable cluster is stopped instead. That ends its faults and starts no node.
+            if !(run.record.interrupted && run.testbed.isDisposable) { _ = try await run.testbed.heal([]) }
             for fault in open { fault.noteEnd() }
             updateExclusions()
         } catch {

@@ -12,8 +12,7 @@ extension RunBudget {
     ///   - directory: that of the run. It need not exist yet.
     ///   - existing: the cluster for a scenario that has none of its own.
     package init(_ scenario: Scenario, in directory: String, existing: Workspace) async throws {
-        var disks = [Disk(at: directory)]
-        disks[0].hasJournals = true
+        var disks = [Disk(at: directory, hasJournals: true)]
         if let shape = scenario.cluster {
             disks[0].nodes = (1...shape.nodes + scenario.addedCities.count).map { NodeID(UInt32($0)) }
             self.init(scenario, shards: shape.shards, replicas: shape.replicas, disks: disks, freeMemory: Self.memory)
@@ -31,14 +30,11 @@ extension RunBudget {
             } else if let same = disks.firstIndex(where: { $0.directory.map(Self.device) == Self.device(of: data) }) {
                 disks[same].nodes.append(node.id)
             } else {
-                disks.append(Disk(at: data))
-                disks[disks.count - 1].nodes = [node.id]
+                disks.append(Disk(at: data, nodes: [node.id]))
             }
         }
-        self.init(
-            scenario, shards: status.shards.count,
-            replicas: status.shards.map(\.replicas.count).max() ?? 1,
-            disks: disks, freeMemory: Self.memory)
+        let replicas: Int = status.shards.map(\.replicas.count).max() ?? 1
+        self.init(scenario, shards: status.shards.count, replicas: replicas, disks: disks, freeMemory: Self.memory)
         if status.nodes.contains(where: { (try? NodeFile(path: existing.nodeFile($0.id)))?.hasSmallDisk == true }) {
             layout = (NodeFile.smallDisk.reserveBytes, NodeFile.smallDisk.segmentBytes)
         }
@@ -66,10 +62,10 @@ extension RunBudget {
 
 extension RunBudget.Disk {
     /// The disk on which a directory is, or will be. One that does not tell its free bytes limits nothing.
-    fileprivate init(at directory: String) {
+    fileprivate init(at directory: String, nodes: [NodeID] = [], hasJournals: Bool = false) {
         let path = directory.nearestExisting
         self.init(
-            directory: directory, nodes: [], hasJournals: false,
+            directory: directory, nodes: nodes, hasJournals: hasJournals,
             free: FileStore.freeBytes(path).map { Double($0) } ?? .infinity)
         isInMemory = FileSystem.of(path)?.isInMemory ?? false
     }

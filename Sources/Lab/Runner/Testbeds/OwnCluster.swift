@@ -85,9 +85,7 @@ package struct OwnCluster: Testbed {
                 let timeout = Duration.seconds(cpus == nil ? 30 : 120)
                 try await supervisor.up(caps: .ample, timeout: timeout)
                 try await supervisor.awaitHealth(timeout: timeout)
-                if !banks.isEmpty {
-                    _ = try await workspace.admin.shards(behind: workspace.admin.change(banks.map { .participant($0) }))
-                }
+                if !banks.isEmpty { try await workspace.changeDirectory(banks.map { .participant($0) }) }
                 return OwnCluster(supervisor: supervisor, topology: try workspace.topology(), owner: owner)
             }
         } catch {
@@ -122,9 +120,6 @@ package struct OwnCluster: Testbed {
         // This time is measured, so the usual limit does not apply.
         return try await supervisor.up(timeout: .seconds(600)) / .seconds(1)
     }
-
-    /// After an interruption, the cluster is stopped instead. That ends its faults without starting any node.
-    package func healAll(isInterrupted: Bool) async throws { if !isInterrupted { _ = try await heal([]) } }
 
     package func stopNodes(_ record: inout RunRecord, _ checks: Checks) async throws {
         let killed = try await checks.perform("stopping the nodes", for: nil) { _ in try await supervisor.stopAll() }
@@ -167,10 +162,6 @@ extension BankTable {
                 "\(name): a new cluster needs the id \(taken.id) for a participant of its own: give the banks other ids "
                     + "than 1 to 16, 3000 to 3006, and 4001 to 4003")
         }
-        return banks.map {
-            Participant(
-                id: $0.id, kind: .bank, currency: Population.currency, netDebitCap: Limits.maximumNetDebitCap,
-                responseTimeout: $0.responseTimeout ?? Participant.defaultResponseTimeout)
-        }
+        return banks.map { .bank($0.id, responseTimeout: $0.responseTimeout ?? Participant.defaultResponseTimeout) }
     }
 }

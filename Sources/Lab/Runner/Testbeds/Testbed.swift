@@ -41,7 +41,6 @@ package protocol Testbed: Sendable {
     func end(_ fault: ActiveFault) async throws
     /// Ends the faults with these numbers, or with none all faults, and returns them.
     func heal(_ numbers: [Int]) async throws -> [ActiveFault]
-    func healAll(isInterrupted: Bool) async throws
 
     /// Shuts the nodes down for the audit, if they belong to the testbed.
     func stopNodes(_ record: inout RunRecord, _ checks: Checks) async throws
@@ -87,7 +86,6 @@ extension Testbed {
     }
     package func end(_ fault: ActiveFault) async throws { try await supervisor.end(fault) }
     package func heal(_ numbers: [Int]) async throws -> [ActiveFault] { try await supervisor.heal(numbers) }
-    package func healAll(isInterrupted: Bool) async throws { _ = try await heal([]) }
     package func stopNodes(_ record: inout RunRecord, _ checks: Checks) async throws {}
 
     package func audit(journal: String, _ record: inout RunRecord, _ checks: Checks) async throws {

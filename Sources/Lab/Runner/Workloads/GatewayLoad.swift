@@ -106,14 +106,8 @@ package actor GatewayLoad: Workload {
     /// Admits the banks, and makes their clients.
     package func connect() async throws {
         // With 5 s for a response, a reservation outlasts the kill of a gateway.
-        let banks = Self.banks.map {
-            Participant(
-                id: $0, kind: .bank, currency: Population.currency, netDebitCap: Limits.maximumNetDebitCap,
-                responseTimeout: 50)
-        }
-        let version = try await workspace.admin.change(
-            banks.map { .participant($0) } + [.standIn(Self.withStandIn, true)])
-        _ = try await workspace.admin.shards(behind: version)
+        let banks: [DirectoryChange] = Self.banks.map { .participant(.bank($0, responseTimeout: 50)) }
+        try await workspace.changeDirectory(banks + [.standIn(Self.withStandIn, true)])
         try await workspace.admin.addToGateway(Self.banks, standsIn: false)
         try await workspace.admin.addToGateway([Self.withStandIn], standsIn: true)
         day = try workspace.topology().calendar.day(at: Clocks.wall())

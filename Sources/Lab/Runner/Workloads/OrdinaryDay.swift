@@ -10,17 +10,7 @@ struct OrdinaryDay: Sendable {
     /// A record, and its message unless its sender writes none.
     struct Item: Sendable {
         let record: Instruction
-        let submission: Submission?
-
-        init(_ record: Instruction) {
-            self.record = record
-            submission = nil
-        }
-
-        init(_ submission: Submission) {
-            record = submission.record
-            self.submission = submission
-        }
+        var submission: Submission?
     }
 
     /// In minor units. Binary floating point gets 19.99, 0.29 and 1.15 wrong, and the last does not fit in 32 bits.
@@ -68,7 +58,7 @@ struct OrdinaryDay: Sendable {
         // A sender of the client protocol has a number for a reference, and need not write a message.
         var record = submission.record
         record.messageDigest = nil
-        return Item(record)
+        return Item(record: record)
     }
 
     /// - Parameter asks: whether the bank must authorise it.
@@ -101,7 +91,9 @@ struct OrdinaryDay: Sendable {
                 Submission(.refund(message.amount, of: debit.record, id: id.transaction), message, key: key))
         }
         let notice = try recall.submission(id("CASE", of: senders[2]), key: key)
-        return [[debit, Item(failing), Item(recalled)], refunds + [Item(failing.record.cancelling), Item(notice)]]
+        return [
+            [debit, Item(failing), Item(recalled)], refunds + [Item(record: failing.record.cancelling), Item(notice)],
+        ]
     }
 
     private func order(_ amount: UInt64, from payer: Party, to creditor: ParticipantID) -> PaymentOrder {
@@ -117,4 +109,8 @@ struct OrdinaryDay: Sendable {
         }
         return id
     }
+}
+
+extension OrdinaryDay.Item {
+    init(_ submission: Submission) { self.init(record: submission.record, submission: submission) }
 }

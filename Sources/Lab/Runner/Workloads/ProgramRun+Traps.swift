@@ -131,11 +131,13 @@ extension ProgramRun {
                 record.participants.contains(payment.creditor) ? payment.creditor : payment.id.instructing)
             var suspended = active
             suspended.status = .suspended
-            let isSuspended = (try? await change([.participant(suspended)])) != nil
+            let isSuspended = (try? await workspace.changeDirectory([.participant(suspended)])) != nil
             let isRejected = isSuspended ? await rejects(payment, client) : false
             // An interruption of the run must not leave the party suspended.
             _ = try await Task {
-                try await waitUntil(for: .seconds(Run.timeout)) { (try? await change([.participant(active)])) != nil }
+                try await waitUntil(for: .seconds(Run.timeout)) {
+                    (try? await workspace.changeDirectory([.participant(active)])) != nil
+                }
             }.value
             return isRejected
         default: return await rejects(payment, client)

@@ -98,14 +98,7 @@ package actor ProgramRun: PacingWorkload {
     }
 
     static func bank(_ id: ParticipantID) -> Participant {
-        Participant(
-            id: id, kind: .bank, currency: Population.currency, netDebitCap: Limits.maximumNetDebitCap,
-            responseTimeout: UInt16(10 * ProgramRecord.responseTime))
-    }
-
-    /// Changes the directory, and waits until the shards know it.
-    func change(_ changes: [DirectoryChange]) async throws {
-        _ = try await workspace.admin.shards(behind: workspace.admin.change(changes))
+        .bank(id, responseTimeout: UInt16(10 * ProgramRecord.responseTime))
     }
 
     /// Admits five new banks. So no id or event of an earlier run on the same cluster gets in the program's way.
@@ -122,7 +115,7 @@ package actor ProgramRun: PacingWorkload {
             throw Failure(.experiment, "somebody else has just added participant \(ids[position]): start the run again")
         }
         let traffic = OrdinaryDay(bank: ids[0], senders: Array(ids[2...]), key: try workspace.accountKey())
-        try await change([.standIn(ids[1], true)] + traffic.permissions.map { .permission($0) })
+        try await workspace.changeDirectory([.standIn(ids[1], true)] + traffic.permissions.map { .permission($0) })
         try await workspace.admin.addToGateway([ids[1]], standsIn: true)
 
         var environment = try await ProgramEnvironment(workspace, participants: (ids[0], ids[1]))

@@ -25,7 +25,7 @@ final class Subscribers: Workload {
     func start() async throws {
         switch wanted {
         case .bureaus(let count):
-            let bureaus = try testbed.bureaus(count, with: banks)
+            let bureaus = try bureaus(count)
             let client = try SuanpanClient(topology: try testbed.workspace.topology(), identities: bureaus)
             self.client = client
             let start: FeedCursor = bookkeeper == nil ? .now(of: testbed.topology) : .start(of: testbed.topology)
@@ -54,15 +54,13 @@ final class Subscribers: Workload {
         streams = []
         client?.close()
     }
-}
 
-extension Testbed {
     /// The certificates of so many service bureaus. Each one names its part of all participants, large and small ones.
-    fileprivate func bureaus(_ count: Int, with banks: [ParticipantID]) throws -> [ClientIdentity] {
+    private func bureaus(_ count: Int) throws -> [ClientIdentity] {
         let generated = Population.generate(count: OwnCluster.participants).participants.map(\.id)
-        let all = GatewayParticipants(workspace).now.union(generated + banks).sorted()
+        let all = GatewayParticipants(testbed.workspace).now.union(generated + banks).sorted()
         return try (0..<count).map { first in
-            try Access.bureau(for: stride(from: first, to: all.count, by: count).map { all[$0] }, workspace)
+            try Access.bureau(for: stride(from: first, to: all.count, by: count).map { all[$0] }, testbed.workspace)
         }
     }
 }

@@ -6,6 +6,7 @@ import SuanpanFX
 import SuanpanFaults
 import SuanpanFiles
 import SuanpanText
+import SuanpanWire
 import SuanpanWorkload
 import SuanpanWorkspace
 import Synchronization
@@ -110,6 +111,11 @@ extension Workspace {
         return population
     }
 
+    /// Changes the directory, and waits until the shards know it.
+    func changeDirectory(_ changes: [DirectoryChange]) async throws {
+        _ = try await admin.shards(behind: admin.change(changes))
+    }
+
     /// Replays the logs of all nodes, and compares them with the journals of a load and of its subscribers.
     package func audit(
         journal: String?, notifications: String? = nil, scope: AuditScope = AuditScope(),
@@ -149,6 +155,15 @@ extension Workspace {
                 backup: backup, states: states, journal: journal, notifications: notifications, scope: scope,
                 isCancelled: isCancelled, progress: progress)
         }
+    }
+}
+
+extension Participant {
+    /// A bank that an experiment admits, with the highest cap.
+    static func bank(_ id: ParticipantID, responseTimeout: UInt16) -> Participant {
+        Participant(
+            id: id, kind: .bank, currency: Population.currency, netDebitCap: Limits.maximumNetDebitCap,
+            responseTimeout: responseTimeout)
     }
 }
 
