@@ -13,7 +13,8 @@ final class SimulatedBanks: Workload {
     private let scenario: Scenario
     private let testbed: any Testbed
     private var started: [String] = []
-    /// The banks of a cluster that outlives the run, if the scenario's have taken their place.
+    /// Whether the scenario's banks have replaced those of a cluster that outlives the run, and which ran before.
+    private var hasReplaced: Bool = false
     private var earlier: Child?
 
     init(of scenario: Scenario, on testbed: any Testbed) { (self.scenario, self.testbed) = (scenario, testbed) }
@@ -22,7 +23,7 @@ final class SimulatedBanks: Workload {
         let hasBanks: Bool = try testbed.workspace.state().hasBanks && !testbed.isRemote
         var options: [String] = try testbed.workspace.bankOptions(table: scenario.bankTable, city: scenario.load.city)
         guard testbed.isDisposable || !hasBanks else {
-            if !options.isEmpty { earlier = try await testbed.supervisor.replaceBanks(options) }
+            if !options.isEmpty { (earlier, hasReplaced) = (try await testbed.supervisor.replaceBanks(options), true) }
             return
         }
         if scenario.banks == .instant { options += ["--latency", "0", "--decline", "0", "--bookings"] }
@@ -41,7 +42,7 @@ final class SimulatedBanks: Workload {
     /// If this fails, the supervisor has ended, and its children with it.
     func stop() async {
         for name in started { try? await testbed.supervisor.stop(name) }
-        if let earlier { try? await testbed.supervisor.restoreBanks(earlier) }
+        if hasReplaced { try? await testbed.supervisor.restoreBanks(earlier) }
     }
 }
 
