@@ -3,7 +3,6 @@ import Glibc
 import SuanpanBackup
 import SuanpanClearingModel
 import SuanpanClient
-import SuanpanClientCore
 import SuanpanCodes
 import SuanpanCommandSupport
 import SuanpanConfiguration

@@ -1,5 +1,3 @@
-import SuanpanClearingModel
-
 /// A message that a bank has sent. All that reads it throws `MessageError`.
 package struct InboundMessage: Sendable {
     package enum Content: Sendable {

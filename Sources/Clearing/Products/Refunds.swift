@@ -1,6 +1,5 @@
 import SuanpanClearingModel
 import SuanpanClient
-import SuanpanClientCore
 
 /// Why a payment cannot be refunded.
 package enum RefundRefusal: Error, Hashable {

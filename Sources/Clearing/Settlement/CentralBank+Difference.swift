@@ -1,5 +1,4 @@
 import SuanpanClearingModel
-import SuanpanText
 
 /// After a loss, the central bank has booked windows that the ledger no longer has in this form. It books one
 /// difference, and then has the sums of the ledger again (docs/internals/recovery.md#epochs).

@@ -1,6 +1,5 @@
 import SuanpanClearingModel
 import SuanpanClientCore
-import SuanpanWire
 
 /// Prefunding that a participant deposits with the settlement agent, or withdraws.
 ///

@@ -1,5 +1,4 @@
 import SuanpanClearingModel
-import SuanpanLogStore
 import SuanpanWire
 
 /// The steps of `suanpan backup` (docs/internals/recovery.md#backups). Each shard has one request for entries

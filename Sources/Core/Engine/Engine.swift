@@ -1,7 +1,6 @@
 import SuanpanClearingModel
 import SuanpanLogStore
 import SuanpanRaft
-import SuanpanWire
 
 /// All replicas of one node. One event loop calls the engine. The engine itself never reads a clock, socket or file:
 /// bytes, times and finished disk operations come in as arguments, and the work for others goes out as effects.

@@ -1,7 +1,6 @@
 import ServiceLifecycle
 import SuanpanRunner
 import SuanpanScenarios
-import SuanpanText
 
 /// A case of the benchmark that shows how the costs of one node grow with what it stores. It is no scenario: it has
 /// no journal and no audit, and it checks its conditions itself.

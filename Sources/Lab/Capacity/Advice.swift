@@ -1,7 +1,6 @@
 import Glibc
 import SuanpanClearingModel
 import SuanpanRunner
-import SuanpanText
 import SuanpanVerdicts
 
 /// What to buy, and how long it lasts.

@@ -7,7 +7,6 @@ import SuanpanFiles
 import SuanpanRunner
 import SuanpanScenarios
 import SuanpanSupervisor
-import SuanpanText
 import SuanpanVerdicts
 import SuanpanWorkload
 import SuanpanWorkspace

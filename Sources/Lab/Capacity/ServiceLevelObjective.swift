@@ -1,5 +1,4 @@
 import SuanpanReports
-import SuanpanText
 
 /// The service level objective (SLO): a limit for the latency, and how many payments may be left unserved.
 package struct ServiceLevelObjective: Codable, Hashable, Sendable {

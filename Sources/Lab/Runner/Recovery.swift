@@ -1,6 +1,5 @@
 import SuanpanAdmin
 import SuanpanClearingModel
-import SuanpanText
 import SuanpanWorkload
 
 /// The wait after the last fault, until every shard accepts payments again, the cluster is healthy, and payments are as

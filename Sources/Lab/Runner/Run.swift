@@ -1,9 +1,7 @@
 import ServiceLifecycle
 import SuanpanAdmin
-import SuanpanClearingModel
 import SuanpanScenarios
 import SuanpanSupervisor
-import SuanpanText
 import SuanpanVerdicts
 import SuanpanWorkload
 

@@ -1,6 +1,5 @@
 import SuanpanClearingModel
 import SuanpanConfiguration
-import SuanpanText
 import SuanpanWorkspace
 
 extension Scenario.Cluster {

@@ -1,7 +1,6 @@
 import Glibc
 import SuanpanClearingModel
 import SuanpanCommandSupport
-import SuanpanWorkload
 
 /// The agreements that the simulated banks of a cluster keep, in a file.
 ///

@@ -4,7 +4,6 @@ import SuanpanClient
 import SuanpanClientCore
 import SuanpanCommandSupport
 import SuanpanWire
-import SuanpanWorkload
 
 /// Running banks, on one event loop. All responses of a loop iteration leave together.
 final class BankEngine: ClientDriverOwner {

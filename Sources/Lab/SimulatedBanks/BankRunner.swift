@@ -4,7 +4,6 @@ import SuanpanClearingModel
 import SuanpanClient
 import SuanpanCommandSupport
 import SuanpanTestAccounts
-import SuanpanWorkload
 
 package struct BankConfiguration: Sendable {
     package var topology: ClusterTopology

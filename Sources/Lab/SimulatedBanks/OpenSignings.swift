@@ -3,7 +3,6 @@ import SuanpanClient
 import SuanpanClientCore
 import SuanpanCommandSupport
 import SuanpanWire
-import SuanpanWorkload
 
 /// Signings whose outcome no bank has received, because the program that has approved is gone. New banks query the
 /// cluster for it. Otherwise an agreement could stay although its signing has failed.

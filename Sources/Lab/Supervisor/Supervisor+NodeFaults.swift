@@ -1,4 +1,3 @@
-import Glibc
 import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClient

@@ -2,7 +2,6 @@ import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanCommandSupport
-import SuanpanText
 import SuanpanWire
 import SuanpanWorkspace
 

@@ -5,7 +5,6 @@ import SuanpanClient
 import SuanpanCommandSupport
 import SuanpanFaults
 import SuanpanText
-import SuanpanWorkspace
 import Subprocess
 import Synchronization
 import SystemPackage

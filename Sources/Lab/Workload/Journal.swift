@@ -3,7 +3,6 @@ import NIOPosix
 import SuanpanClearingModel
 import SuanpanClientCore
 import SuanpanCommandSupport
-import SuanpanText
 import SuanpanWire
 import Synchronization
 

@@ -1,5 +1,4 @@
 import SuanpanClearingModel
-import SuanpanClientCore
 import SuanpanCommandSupport
 import SuanpanText
 

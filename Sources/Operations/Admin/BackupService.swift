@@ -5,7 +5,6 @@ import SuanpanCommandSupport
 import SuanpanConfiguration
 import SuanpanFiles
 import SuanpanMeters
-import SuanpanWire
 import SuanpanWorkspace
 import Synchronization
 

@@ -1,7 +1,6 @@
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanCommandSupport
-import SuanpanWire
 
 /// Finds the certificates of a workspace with which clients connect.
 package enum Access {

@@ -1,5 +1,4 @@
 import SuanpanClearingModel
-import SuanpanText
 import SuanpanWire
 
 extension OutcomeRows {

@@ -1,7 +1,6 @@
 import SuanpanClearingModel
 import SuanpanDigests
 import SuanpanISO20022
-import SuanpanText
 
 /// The fields that only the message of a notice has.
 package struct NoticeContent: Hashable, Sendable {

@@ -6,7 +6,6 @@ import SuanpanEngine
 import SuanpanFiles
 import SuanpanService
 import SuanpanTLS
-import SuanpanWire
 
 /// After the certificate files were read again, ends connections that are not trusted any more.
 ///

@@ -1,5 +1,4 @@
 import Glibc
-import SuanpanClearingModel
 import SuanpanEngine
 import SuanpanText
 import SuanpanWire

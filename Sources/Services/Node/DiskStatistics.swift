@@ -1,4 +1,3 @@
-import SuanpanEngine
 import SuanpanMeters
 
 /// What the disk threads have done so far. The event loop adds up the numbers from the batches that it receives.

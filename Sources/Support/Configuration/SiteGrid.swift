@@ -1,5 +1,3 @@
-import SuanpanClearingModel
-
 /// The cities of a new local cluster, and the data centres in each city. `3x2` = three cities with two
 /// data centres each.
 package struct SiteGrid: Hashable, Sendable, CustomStringConvertible {

@@ -1,5 +1,4 @@
 import Glibc
-import SuanpanCommandSupport
 import SuanpanText
 
 /// A file that this process may not use, usually because root has run a user's cluster. Its content may be intact, so

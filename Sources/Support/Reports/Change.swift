@@ -1,5 +1,3 @@
-import SuanpanText
-
 /// What became of a figure from one run to the next.
 package struct Change: Sendable {
     /// Which values are good.

@@ -1,5 +1,4 @@
 import ArgumentParser
-import SuanpanClearingModel
 import SuanpanCommandSupport
 import SuanpanSimulation
 import SuanpanText

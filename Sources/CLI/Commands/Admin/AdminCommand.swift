@@ -2,7 +2,6 @@ import ArgumentParser
 import SuanpanAdmin
 import SuanpanCommandSupport
 import SuanpanSupervisor
-import SuanpanText
 
 /// `suanpan admin …`: what the operator of a cluster does now and then.
 struct AdminCommand: ParsableCommand {

@@ -4,7 +4,6 @@ import SuanpanClearingModel
 import SuanpanClient
 import SuanpanCommandSupport
 import SuanpanSupervisor
-import SuanpanText
 import SuanpanWorkspace
 
 struct AdminAddNode: AsyncParsableCommand {

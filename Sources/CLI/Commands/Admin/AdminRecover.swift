@@ -5,7 +5,6 @@ import SuanpanClient
 import SuanpanCommandSupport
 import SuanpanGrowth
 import SuanpanSupervisor
-import SuanpanText
 import SuanpanWire
 import SuanpanWorkspace
 
@@ -47,16 +46,7 @@ struct AdminRecover: AsyncParsableCommand {
         recoverer.progress = { Terminal.note($0) }
         try await resumable { [recoverer] in
             Terminal.note("looking for shards without a leader")
-            let done = try await recoverer.run { plan in
-                let preview = RecoveryPreview(plan)
-                output.render(preview, text: preview.text)
-                guard acceptLoss else {
-                    throw Failure(
-                        .notConfirmed,
-                        "nothing was changed. Later payments would be gone, even if they were acknowledged. If no "
-                            + "disk with them can be brought back, repeat the command with --accept-loss")
-                }
-            }
+            let done = try await recoverer.run { try RecoveryPreview($0).show(on: output, acceptsLoss: acceptLoss) }
             guard let done else {
                 // An earlier command may have been interrupted before its last step.
                 if acceptLoss { await recoverer.returnLostTransfers() }

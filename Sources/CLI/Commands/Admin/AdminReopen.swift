@@ -1,9 +1,7 @@
 import ArgumentParser
 import SuanpanAdmin
-import SuanpanClearingModel
 import SuanpanCommandSupport
 import SuanpanSupervisor
-import SuanpanText
 import SuanpanWire
 import SuanpanWorkspace
 

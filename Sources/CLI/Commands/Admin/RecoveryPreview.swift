@@ -1,6 +1,4 @@
-import SuanpanAdmin
 import SuanpanClearingModel
-import SuanpanCommandSupport
 import SuanpanGrowth
 import SuanpanText
 import SuanpanWire
@@ -75,6 +73,16 @@ struct RecoveryPreview: Encodable {
             let nodes = plan.map.wanted(shard)
             return Down(id: shard, needsOneOf: plan.down.contains(.noPlace(shard, nodes)) ? nodes : nil)
         }
+    }
+
+    /// Throws afterwards, unless the user has accepted the loss.
+    func show(on output: OutputOptions, acceptsLoss: Bool) throws(Failure) {
+        output.render(self, text: text)
+        guard !acceptsLoss else { return }
+        throw Failure(
+            .notConfirmed,
+            "nothing was changed. Later payments would be gone, even if they were acknowledged. If no disk with them "
+                + "can be brought back, repeat the command with --accept-loss")
     }
 
     var text: String {

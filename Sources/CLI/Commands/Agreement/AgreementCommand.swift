@@ -4,7 +4,6 @@ import SuanpanClearingModel
 import SuanpanCommandSupport
 import SuanpanGatewayModel
 import SuanpanText
-import SuanpanWorkspace
 
 struct AgreementCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

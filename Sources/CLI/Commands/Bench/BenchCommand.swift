@@ -1,7 +1,5 @@
 import ArgumentParser
-import Glibc
 import ServiceLifecycle
-import SuanpanAdmin
 import SuanpanBenchmarks
 import SuanpanClearingModel
 import SuanpanCommandSupport

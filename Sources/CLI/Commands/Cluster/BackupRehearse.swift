@@ -9,8 +9,6 @@ import SuanpanConfiguration
 import SuanpanFiles
 import SuanpanGrowth
 import SuanpanSupervisor
-import SuanpanText
-import SuanpanWire
 import SuanpanWorkspace
 
 struct BackupRehearse: AsyncParsableCommand {

@@ -4,7 +4,6 @@ import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanCommandSupport
 import SuanpanConfiguration
-import SuanpanFiles
 import SuanpanSupervisor
 import SuanpanText
 import SuanpanWorkspace

@@ -3,7 +3,6 @@ import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanCommandSupport
 import SuanpanSupervisor
-import SuanpanText
 import SuanpanWire
 import SuanpanWorkspace
 
@@ -104,16 +103,7 @@ struct AdminRestore: AsyncParsableCommand {
         recoverer.needsEmptyDisks = true
         recoverer.lost = lost
         recoverer.progress = { Terminal.note($0) }
-        let done = try await recoverer.run { plan in
-            let preview = RecoveryPreview(plan)
-            output.render(preview, text: preview.text)
-            guard acceptLoss else {
-                throw Failure(
-                    .notConfirmed,
-                    "nothing was changed. Later payments would be gone, even if they were acknowledged. If no disk "
-                        + "with them can be brought back, repeat the command with --accept-loss")
-            }
-        }
+        let done = try await recoverer.run { try RecoveryPreview($0).show(on: output, acceptsLoss: acceptLoss) }
         try workspace.noteRestored()
         try await done?.nextSteps(in: workspace).forEach(output.remark)
     }

@@ -1,9 +1,7 @@
 import ArgumentParser
 import Foundation
 import SuanpanAudit
-import SuanpanClearingModel
 import SuanpanCommandSupport
-import SuanpanReports
 import SuanpanRunner
 import SuanpanText
 import SuanpanVerdicts

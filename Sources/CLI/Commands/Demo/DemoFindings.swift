@@ -1,5 +1,4 @@
 import SuanpanAudit
-import SuanpanClearingModel
 import SuanpanReports
 import SuanpanText
 import SuanpanVerdicts

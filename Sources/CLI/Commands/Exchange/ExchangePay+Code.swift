@@ -6,7 +6,6 @@ import SuanpanCodes
 import SuanpanCommandSupport
 import SuanpanProducts
 import SuanpanText
-import SuanpanWorkspace
 
 /// What a foreign wallet does at a gateway: scan, quote, pay.
 extension ExchangePay {

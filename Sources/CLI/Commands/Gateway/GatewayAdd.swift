@@ -6,7 +6,6 @@ import SuanpanClientCore
 import SuanpanCommandSupport
 import SuanpanDirectory
 import SuanpanSupervisor
-import SuanpanText
 import SuanpanWire
 import SuanpanWorkspace
 

@@ -1,6 +1,5 @@
 import ArgumentParser
 import SuanpanCommandSupport
-import SuanpanConfiguration
 import SuanpanFaults
 import SuanpanScenarios
 import SuanpanText

@@ -5,7 +5,6 @@ import SuanpanClient
 import SuanpanCommandSupport
 import SuanpanDirectory
 import SuanpanSupervisor
-import SuanpanWire
 import SuanpanWorkspace
 
 /// A participant on the command line: its id, name, BIC, or member id as in `CNAPS:102100099996`.

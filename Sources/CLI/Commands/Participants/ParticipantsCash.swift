@@ -6,7 +6,6 @@ import SuanpanClientCore
 import SuanpanCommandSupport
 import SuanpanDirectory
 import SuanpanSettlement
-import SuanpanSimulatedBanks
 import SuanpanSupervisor
 import SuanpanText
 import SuanpanWire

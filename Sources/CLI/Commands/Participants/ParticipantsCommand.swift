@@ -4,7 +4,6 @@ import SuanpanClearingModel
 import SuanpanClientCore
 import SuanpanCommandSupport
 import SuanpanDirectory
-import SuanpanSimulatedBanks
 import SuanpanSupervisor
 import SuanpanText
 import SuanpanWire

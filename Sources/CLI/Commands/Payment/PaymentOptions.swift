@@ -7,7 +7,6 @@ import SuanpanCommandSupport
 import SuanpanDirectory
 import SuanpanGatewayModel
 import SuanpanSupervisor
-import SuanpanText
 import SuanpanWorkspace
 
 /// What all commands that pay have in common: their options, and how they submit, wait and report.

@@ -11,7 +11,6 @@ import SuanpanScenarios
 import SuanpanSupervisor
 import SuanpanText
 import SuanpanVerdicts
-import SuanpanWorkload
 import SuanpanWorkspace
 
 struct PlanCommand: AsyncParsableCommand {

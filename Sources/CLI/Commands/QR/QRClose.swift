@@ -3,7 +3,6 @@ import NIOHTTP1
 import SuanpanClearingModel
 import SuanpanCodes
 import SuanpanCommandSupport
-import SuanpanGatewayModel
 import SuanpanText
 
 struct QRClose: PaymentRetry {

@@ -1,15 +1,11 @@
 import ArgumentParser
 import NIOHTTP1
-import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClient
 import SuanpanCodes
 import SuanpanCommandSupport
-import SuanpanGatewayModel
 import SuanpanProducts
-import SuanpanSupervisor
 import SuanpanText
-import SuanpanWorkspace
 
 struct QRCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -5,7 +5,6 @@ import SuanpanCodes
 import SuanpanCommandSupport
 import SuanpanGatewayModel
 import SuanpanText
-import SuanpanWorkspace
 
 struct QRMake: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,4 +1,3 @@
-import ArgumentParser
 import SuanpanClearingModel
 import SuanpanCodes
 import SuanpanCommandSupport

@@ -4,7 +4,6 @@ import SuanpanClearingModel
 import SuanpanCommandSupport
 import SuanpanDirectory
 import SuanpanSettlement
-import SuanpanSimulatedBanks
 import SuanpanSupervisor
 import SuanpanText
 import SuanpanWorkspace

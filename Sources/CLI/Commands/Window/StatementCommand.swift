@@ -1,5 +1,4 @@
 import ArgumentParser
-import Foundation
 import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanClient

@@ -5,7 +5,6 @@ import SuanpanClient
 import SuanpanCommandSupport
 import SuanpanDirectory
 import SuanpanSettlement
-import SuanpanSimulatedBanks
 import SuanpanSupervisor
 import SuanpanText
 import SuanpanWire

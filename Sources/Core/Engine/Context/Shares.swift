@@ -1,5 +1,3 @@
-import SuanpanClearingModel
-
 /// For whom a node counts a client's use of shared limits: see `Authority.account`. The accounts of a node are numbered
 /// from 0 on, so that a request needs no hash table.
 struct Account: Hashable {

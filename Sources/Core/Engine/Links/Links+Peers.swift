@@ -1,7 +1,5 @@
 import SuanpanClearingModel
-import SuanpanLedger
 import SuanpanLogStore
-import SuanpanRaft
 import SuanpanWire
 
 /// The connections to other nodes.

@@ -1,6 +1,5 @@
 import SuanpanClearingModel
 import SuanpanLogStore
-import SuanpanRaft
 import SuanpanWire
 
 /// A hash of a group's state after an entry.

@@ -1,6 +1,5 @@
 import SuanpanClearingModel
 import SuanpanLogStore
-import SuanpanWire
 
 /// Detects that this node was started from an old image of its disk. Such a disk looks intact, but has forgotten votes
 /// and acknowledgements. Each peer remembers the node's last `DiskMark` in memory, and its first heartbeat names

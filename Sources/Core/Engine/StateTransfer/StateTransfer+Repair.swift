@@ -1,5 +1,4 @@
 import SuanpanClearingModel
-import SuanpanFileFormats
 import SuanpanLogStore
 import SuanpanRaft
 

@@ -1,6 +1,5 @@
 import SuanpanClearingModel
 import SuanpanLedger
-import SuanpanRaft
 
 /// A section of a checkpoint file. The section can be read in pieces.
 package struct CheckpointSection: Hashable, Sendable {

@@ -1,7 +1,6 @@
 import SuanpanClearingModel
 import SuanpanFileFormats
 import SuanpanLedger
-import SuanpanRaft
 
 /// The checkpoints of one shard: those on disk, the one that is being written, and the one that is being read.
 ///

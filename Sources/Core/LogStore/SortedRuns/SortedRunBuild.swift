@@ -1,6 +1,4 @@
-import SuanpanClearingModel
 import SuanpanFileFormats
-import SuanpanLedger
 import SuanpanWire
 
 /// Writes one sorted run, from a memtable or from the runs of the level below.

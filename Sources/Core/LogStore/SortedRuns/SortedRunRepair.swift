@@ -1,4 +1,3 @@
-import SuanpanClearingModel
 import SuanpanFileFormats
 import SuanpanWire
 

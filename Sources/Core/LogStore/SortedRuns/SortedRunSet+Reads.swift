@@ -1,7 +1,6 @@
 import SuanpanClearingModel
 import SuanpanFileFormats
 import SuanpanLedger
-import SuanpanWire
 
 extension SortedRunSet {
     /// What the sorted runs can say about a key without the disk.

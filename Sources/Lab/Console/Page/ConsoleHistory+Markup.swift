@@ -1,6 +1,5 @@
 import SuanpanAdmin
 import SuanpanReports
-import SuanpanText
 import SuanpanWorkload
 
 extension ConsoleHistory {

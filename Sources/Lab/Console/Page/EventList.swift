@@ -3,7 +3,6 @@ import SuanpanClearingModel
 import SuanpanClient
 import SuanpanReports
 import SuanpanText
-import SuanpanWorkspace
 
 /// The latest events. The console finds most of them by comparing a poll with the one before it.
 struct EventList: Sendable {

@@ -1,5 +1,4 @@
 import SuanpanAdmin
-import SuanpanClearingModel
 import SuanpanReports
 import SuanpanWire
 import SuanpanWorkspace

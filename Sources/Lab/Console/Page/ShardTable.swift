@@ -1,7 +1,6 @@
 import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanReports
-import SuanpanWorkspace
 
 /// A row for each shard, and a column for each node: who leads, who follows, and whose replica is not voting.
 struct ShardTable {

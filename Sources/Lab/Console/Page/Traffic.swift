@@ -3,7 +3,6 @@ import SuanpanClearingModel
 import SuanpanReports
 import SuanpanText
 import SuanpanWorkload
-import SuanpanWorkspace
 
 /// What the nodes have counted lately: the outcomes of all payments, and what each node uses.
 struct Traffic: Sendable {

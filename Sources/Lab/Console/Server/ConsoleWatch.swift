@@ -4,7 +4,6 @@ import SuanpanReports
 import SuanpanText
 import SuanpanWire
 import SuanpanWorkload
-import SuanpanWorkspace
 
 /// Polls the cluster, and sends the readers of `/events` what has changed. Without a reader, it asks the cluster
 /// nothing.

@@ -8,8 +8,6 @@ import SuanpanVerdicts
 protocol FaultDriver: AnyObject {
     /// The fault's part of the run's record, with its evidence.
     var record: RunRecord.Fault { get }
-    /// Whether everything that the fault has broken has recovered, or has run out of time to do so.
-    var isOver: Bool { get }
     /// The nodes that may be down because of this step.
     var claimedNodes: [NodeID] { get }
 

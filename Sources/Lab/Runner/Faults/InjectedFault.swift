@@ -15,6 +15,7 @@ class InjectedFault: FaultDriver {
     let step: Scenario.Step
     var active: ActiveFault
     var record: RunRecord.Fault
+    /// Whether everything that the fault has broken has recovered, or has run out of time to do so.
     var isOver: Bool = false
     /// The state of the nodes, and the fault's running processes, just before it.
     let before: [ClusterStatus.Node]

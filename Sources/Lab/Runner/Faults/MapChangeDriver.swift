@@ -31,7 +31,7 @@ final class MapChangeDriver: FaultDriver {
     }
 
     private(set) var record: RunRecord.Fault
-    private(set) var isOver: Bool = false { didSet { run.moves -= 1 } }
+    private var isOver: Bool = false { didSet { run.moves -= 1 } }
     var claimedNodes: [NodeID] { record.nodes }
     private let run: RunContext
     private let shared = Shared()

@@ -1,7 +1,6 @@
 import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanSupervisor
-import SuanpanText
 import SuanpanWire
 import SuanpanWorkspace
 

@@ -1,6 +1,5 @@
 import Glibc
 import ServiceLifecycle
-import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanCommandSupport
 import SuanpanConfiguration

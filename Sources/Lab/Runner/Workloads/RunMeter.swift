@@ -1,6 +1,5 @@
 import SuanpanAdmin
 import SuanpanClearingModel
-import SuanpanCommandSupport
 import SuanpanFiles
 import SuanpanSupervisor
 import SuanpanText

@@ -1,7 +1,6 @@
 import SuanpanAdmin
 import SuanpanClearingModel
 import SuanpanWire
-import SuanpanWorkspace
 
 extension ClusterStatus {
     /// Whether these nodes run, and have caught up with their shards.

@@ -1,4 +1,3 @@
-import SuanpanFaults
 import SuanpanWorkload
 
 /// What a run has shown. It follows from the `RunRecord` alone, so a kept run can be evaluated again.

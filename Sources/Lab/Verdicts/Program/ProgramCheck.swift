@@ -5,7 +5,6 @@ import SuanpanText
 /// Compares what a user's program has believed with the ledger. It is a pure function of the record and the faults.
 package struct ProgramCheck {
     private typealias Payment = ProgramRecord.Payment
-    private typealias Attempt = ProgramJournal.Attempt
 
     /// The exit code of a process that has no handler for SIGTERM.
     private static let terminated: Int32 = 143

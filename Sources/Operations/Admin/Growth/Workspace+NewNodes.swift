@@ -1,4 +1,3 @@
-import Glibc
 import SuanpanClearingModel
 import SuanpanCommandSupport
 import SuanpanConfiguration

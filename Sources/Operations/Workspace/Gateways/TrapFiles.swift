@@ -1,5 +1,4 @@
 import Glibc
-import SuanpanClearingModel
 import SuanpanCommandSupport
 import SuanpanFiles
 import SuanpanText

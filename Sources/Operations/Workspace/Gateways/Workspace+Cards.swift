@@ -2,7 +2,6 @@ import Glibc
 import SuanpanClearingModel
 import SuanpanCommandSupport
 import SuanpanFiles
-import SuanpanTLS
 
 /// The card link and the simulated issuer of a local cluster.
 extension Workspace {

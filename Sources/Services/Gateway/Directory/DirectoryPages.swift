@@ -2,7 +2,6 @@ import SuanpanClearingModel
 import SuanpanClient
 import SuanpanGatewayModel
 import SuanpanHTTP
-import SuanpanText
 import SuanpanWire
 
 /// What the cluster says about participants, merchants and windows.

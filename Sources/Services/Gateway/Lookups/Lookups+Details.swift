@@ -2,7 +2,6 @@ import SuanpanClearingModel
 import SuanpanClient
 import SuanpanGatewayModel
 import SuanpanGatewayStore
-import SuanpanISO20022
 import SuanpanText
 import SuanpanWire
 import Synchronization

@@ -1,7 +1,6 @@
 import SuanpanArchiveRows
 import SuanpanClearingModel
 import SuanpanCommandSupport
-import SuanpanText
 import SuanpanWire
 
 /// The archive in place of the feed, for the days that the cluster no longer keeps.

@@ -1,5 +1,4 @@
 import FoundationEssentials
-import Glibc
 import SuanpanClearingModel
 import SuanpanCommandSupport
 import SuanpanEmbedded

@@ -1,10 +1,7 @@
-import FoundationEssentials
-import Glibc
 import SuanpanClearingModel
 import SuanpanCommandSupport
 import SuanpanDigests
 import SuanpanFiles
-import SuanpanText
 
 /// The files of a complete window. It is written last, so a window is complete exactly if it has one.
 struct Manifest: VersionedJSON {

@@ -1,6 +1,5 @@
 import Glibc
 import SuanpanClearingModel
-import SuanpanCommandSupport
 
 /// The archive's cases. None is ever removed.
 extension Archive {

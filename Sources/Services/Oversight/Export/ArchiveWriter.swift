@@ -4,8 +4,6 @@ import SuanpanArchiveRows
 import SuanpanClearingModel
 import SuanpanClientCore
 import SuanpanCommandSupport
-import SuanpanText
-import SuanpanWire
 import Synchronization
 
 /// Writes an archive, and has its lock while it exists. After an error, make a new one: it undoes what is half done.

@@ -1,6 +1,5 @@
 import SuanpanClearingModel
 import SuanpanCommandSupport
-import SuanpanText
 
 /// A folder in which DuckDB writes files before they enter the archive. It is removed with this object.
 final class Staging: Sendable {

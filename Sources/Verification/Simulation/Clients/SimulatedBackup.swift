@@ -1,7 +1,5 @@
 import SuanpanBackup
 import SuanpanClearingModel
-import SuanpanEngine
-import SuanpanWire
 
 /// `suanpan backup`: it drives the real `BackupFollower`, as `BackupService` does. Now and then the process is killed,
 /// its target is full, or its files are lost.

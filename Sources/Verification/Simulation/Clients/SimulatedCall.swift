@@ -1,5 +1,4 @@
 import SuanpanClearingModel
-import SuanpanEngine
 import SuanpanWire
 
 /// One request of a command, on a connection of its own, as `NodeProbe` sends it. A client would avoid some nodes.

@@ -1,6 +1,5 @@
 import SuanpanClearingModel
 import SuanpanClientCore
-import SuanpanEngine
 import SuanpanWire
 
 /// One program of a participant, of a bank, of a subscriber, of the settlement agent or of the operator: the real

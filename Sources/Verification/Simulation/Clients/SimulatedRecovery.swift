@@ -1,7 +1,6 @@
 import SuanpanBackup
 import SuanpanClearingModel
 import SuanpanGrowth
-import SuanpanWire
 
 /// One invocation of `admin recover` or `admin restore`. It drives the real steps, as `Recoverer` does.
 final class SimulatedRecovery {

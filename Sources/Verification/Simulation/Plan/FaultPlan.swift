@@ -1,5 +1,3 @@
-import SuanpanClearingModel
-
 /// All kinds of faults that the simulator injects (see docs/internals/simulation.md). A kind that means the same as one
 /// in scenarios has its name (`Fault.Kind`).
 package enum FaultKind: String, CaseIterable, Sendable {

@@ -1,5 +1,4 @@
 import SuanpanClearingModel
-import SuanpanRaft
 
 /// What one replica knows about the availability of its shard.
 ///
