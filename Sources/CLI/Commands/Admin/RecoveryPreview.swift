@@ -1,4 +1,5 @@
 import SuanpanClearingModel
+import SuanpanCommandSupport
 import SuanpanGrowth
 import SuanpanText
 import SuanpanWire
