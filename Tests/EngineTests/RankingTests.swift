@@ -101,8 +101,28 @@ struct RankingTests {
         shard.syncs[0] = Self.never
         shard.run(seconds: 0.8)
         #expect(!shard[0].gaveWay(because: .stalled))
-        shard.run(seconds: 0.7)
+        shard.run(seconds: 1)
         #expect(shard[0].gaveWay(because: .stalled))
+    }
+
+    @Test("a leader stays if all disks stall at once, also behind slow links", arguments: [0, 100, 250] as [UInt64])
+    func allDisksStall(delay: UInt64) throws {
+        let shard = try Shard()
+        for node in shard.nodes where delay > 0 { shard.cluster.slow(node, Pace(milliseconds: delay)) }
+        shard.run(seconds: 5)
+        shard.syncs = [0: Self.never, 1: Self.never, 2: Self.never]
+        shard.run(seconds: 3)
+        #expect(!shard[0].has(.leadershipTransfer))
+    }
+
+    @Test("a leader whose disk stalls stays if every quorum needs that disk", arguments: [false, true])
+    func everyQuorumNeedsStalledDisk(isVoterDead: Bool) throws {
+        let shard = try Shard()
+        if isVoterDead { shard.cluster.kill(shard.nodes[2]) } else { shard.cut([1, 2]) }
+        shard.run(seconds: 2)
+        shard.syncs[0] = Self.never
+        shard.run(seconds: 5)
+        #expect(!shard[0].has(.leadershipTransfer))
     }
 
     @Test("a leader that waits for a stalled disk gives way to a follower with other voters", arguments: [3, 5])

@@ -94,7 +94,7 @@ extension Placement {
 
     /// A leader is judged leniently: only by what holds it up now.
     ///
-    /// - Returns: for how long slow links or disks hold it up. A successor's quorum must be far faster than that.
+    /// - Returns: for how long slow links or disks hold it up.
     private func assessLeader(_ group: Group, _ members: Membership, areAllPeersQuick: Bool) -> Span {
         // A disk that is slow all the time still works. Voters beyond this leader's reach have nothing to write, so
         // they may only seem faster, and two leaders would hand the shard back and forth.
@@ -104,12 +104,7 @@ extension Placement {
             return age >= Limits.slowSync && age > heartbeat.longestSync * Lag.factor ? age : .zero
         }
         var handicaps = handicaps(of: group)
-        var ownStall = handicaps[.stalled] ? replicas.persists.age(now: now) : .zero
-        // Full links must not hide a stalled disk. If every other disk is far faster, a successor's pace is the lag of
-        // its links, which is bounded, unlike the stall. So any pace below the stall is enough.
-        if replicas.persists.hasStalled(now: now), links.peers.allSatisfy({ $0.syncTime * Lag.factor < ownStall }) {
-            ownStall = ownStall * Lag.factor
-        }
+        let ownStall = handicaps[.stalled] ? replicas.persists.age(now: now) : .zero
         let mayBeSlow =
             !areAllPeersQuick
             && quorumTime(group, members) { $0.quality.lag.atMost + stall(of: $0) } ?? .zero > Lag.harmless
@@ -191,7 +186,8 @@ extension Placement {
             }
             // Behind a slow link, the follower may not have noticed yet what has slowed this leader down.
             let isCurrent = peer.heartbeat?.echo ?? .zero >= group.slowSince ?? .zero
-            guard let counted = standing.betters(leader, wait: isCurrent ? wait : .zero) else { return nil }
+            let heldUp: Span = max(wait, soleStall(heardBy: peer) * Lag.factor)
+            guard let counted = standing.betters(leader, wait: isCurrent ? heldUp : .zero) else { return nil }
             return Successor(
                 replica: follower.replica, handicaps: standing.handicaps, reason: leader.subtracting(counted).gravest,
                 hasClients: peer.heartbeat?.redirected.isEmpty == false,
@@ -199,6 +195,19 @@ extension Placement {
                 turn: (position + Int(group.shard.rawValue)) % followers.count)
         }
         return better.min { $0.rank(isUrgent: wait > .zero) < $1.rank(isUrgent: wait > .zero) }
+    }
+
+    /// For how long this node's disk has stalled, if every other one is far faster. Any pace below that is enough for a
+    /// successor, so that full links do not hide the stall.
+    ///
+    /// Only the part counts that the peer's pace certainly includes. Otherwise a quorum that needs this very disk would
+    /// seem faster.
+    private func soleStall(heardBy peer: Peer) -> Span {
+        let age: Span = replicas.persists.age(now: now)
+        guard replicas.persists.hasStalled(now: now), let echo = peer.heartbeat?.echo,
+            links.peers.allSatisfy({ $0.syncTime * Lag.factor < age })
+        else { return .zero }
+        return (echo + age) - (now + Limits.heartbeatInterval * 4)
     }
 }
 
