@@ -284,7 +284,12 @@ extension World {
         microseconds *= machine.diskSlowness
         if operation.lane == .read { microseconds += machine.readDelay }
         if case .sync = operation.kind { microseconds += machine.syncDelay }
-        if case .sync(.segment) = operation.kind { microseconds += machine.logSyncDelay }
+        // A world's write batches are tiny. A real one would take this backlog along, so the delay counts only once.
+        if case .sync(.segment) = operation.kind, machine.logSyncDelay > 0,
+            machine.engine?.inspectResources().unsyncedBytes ?? 0 <= 2 * parameters.logOptions.batchBytes
+        {
+            microseconds += machine.logSyncDelay
+        }
         queue.push(.disk(node: machine.position, life: machine.life, lane: lane), at: now + microseconds)
     }
 
