@@ -124,7 +124,7 @@ let sources: [Target] = [
         "SystemPackage"),
     library(
         "Lab/Workload", imports: "CPlatform", "CPrefetch", "ClearingModel", "ClientCore", "CommandSupport", "Faults",
-        "Files", "SuanpanClient", "Text", "Wire", "DequeModule", "Histogram", "NIOCore", "NIOPosix"),
+        "Files", "SuanpanClient", "Text", "Wire", "DequeModule", "HeapModule", "Histogram", "NIOCore", "NIOPosix"),
     library(
         "Lab/SimulatedBanks", imports: "ClearingModel", "ClientCore", "CommandSupport", "SuanpanClient", "TestAccounts",
         "Text", "Wire", "Workload", "DequeModule", "NIOCore", "NIOPosix"),
@@ -359,7 +359,8 @@ func module(_ path: String) -> String {
 func dependency(_ name: String) -> Target.Dependency {
     let packages = [
         "ArgumentParser": "swift-argument-parser", "AsyncAlgorithms": "swift-async-algorithms",
-        "DequeModule": "swift-collections", "Histogram": "hdrhistogram-swift", "Logging": "swift-log",
+        "DequeModule": "swift-collections", "HeapModule": "swift-collections", "Histogram": "hdrhistogram-swift",
+        "Logging": "swift-log",
         "Mustache": "swift-mustache", "NIOCore": "swift-nio", "NIOEmbedded": "swift-nio", "NIOHTTP1": "swift-nio",
         "NIOPosix": "swift-nio", "ServiceLifecycle": "swift-service-lifecycle", "Subprocess": "swift-subprocess",
         "ServiceLifecycleTestKit": "swift-service-lifecycle",

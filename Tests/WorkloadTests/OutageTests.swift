@@ -4,7 +4,10 @@ import SuanpanWorkload
 import Testing
 
 struct OutageTests {
-    private enum Event { case offered, served, failed, withdrawn, pause }
+    private enum Event: Equatable {
+        case offered, served, failed, withdrawn, pause
+        case atBank(until: UInt64)
+    }
 
     /// The outages of shard 1, in milliseconds, as `begin-end`. One that lasts ends with `…`.
     private func outages(_ events: [(UInt64, Event)], at end: UInt64, loadEnds: UInt64 = 60_000) -> [String] {
@@ -17,11 +20,22 @@ struct OutageTests {
             case .served, .failed: meter.ended(in: 1, isServed: event == .served, at: now)
             case .withdrawn: meter.withdraw(from: 1, at: now)
             case .pause: meter.pause()
+            case .atBank(let time): meter.awaitBank(in: 1, until: time * 1_000_000, at: now)
             }
         }
         return meter.take(at: end * 1_000_000).map {
             "\(Int(($0.begin * 1_000).rounded()))-\(Int(($0.end * 1_000).rounded()))\($0.isOver ? "" : "…")"
         }
+    }
+
+    @Test func aBanksOwnTimeIsNoOutage() {
+        let slow: [(UInt64, Event)] = [(10, .offered), (15, .atBank(until: 700))]
+        #expect(outages(slow, at: 500) == ["10-15"])
+        #expect(outages(slow + [(720, .served)], at: 1_000) == ["700-720"])
+        #expect(outages(slow + [(600, .served)], at: 1_000) == ["10-15"])
+        // The shard owes the outcome from the response on, and other payments meanwhile.
+        #expect(outages(slow, at: 3_000) == ["10-15", "700-3000…"])
+        #expect(outages(slow + [(100, .offered), (900, .served), (901, .served)], at: 1_000) == ["100-900"])
     }
 
     @Test func aPauseIsAnOutageOnlyWhileAPaymentWaits() {

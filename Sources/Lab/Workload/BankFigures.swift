@@ -69,6 +69,11 @@ struct BankMeter {
         offlineUntil = figures.map { _ in 0 }
     }
 
+    /// For how many nanoseconds a reserved payment waits for its bank; `nil` = the table lacks that bank.
+    func ownWait(for id: TransactionID) -> UInt64? {
+        times.position(of: id.debtor).map { UInt64(max(0, min(times.milliseconds(of: $0, for: id), limits[$0])) * 1e6) }
+    }
+
     /// Counts the end of a payment. Returns whether its bank has caused it to time out.
     ///
     /// - Parameter latency: in microseconds; `nil` = the payment was due in the warm-up.

@@ -70,7 +70,12 @@ extension LoadEngine {
             var payment = OpenPayment(intended: intended)
             if banksAuthorise {
                 // After `reserved` the payment stays open. If it is not open any more, a line has overtaken this reply.
-                if completion.result.isReserved { tally.openPayments.reserved(completion.id, at: elapsed) }
+                if completion.result.isReserved, tally.openPayments.reserved(completion.id, at: elapsed),
+                    let wait = tally.statistics.banks?.ownWait(for: completion.id)
+                {
+                    let position: Int = Int(shard.rawValue)
+                    tally.statistics.service.outages.awaitBank(in: position, until: elapsed + wait, at: elapsed)
+                }
                 guard !completion.result.isReserved, let open = tally.openPayments.end(completion.id) else { continue }
                 payment.isBankTouched = open.isBankTouched
             }

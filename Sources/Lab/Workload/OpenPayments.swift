@@ -74,12 +74,13 @@ package struct OpenPayments: Sendable {
         return ring[slot].isBankTouched
     }
 
-    /// Notes the reply `reserved` to an open payment.
+    /// Notes the reply `reserved` to a payment. Returns whether it begins to wait for a bank that no fault has touched.
     @inline(__always)
-    mutating func reserved(_ id: TransactionID, at now: UInt64) {
+    mutating func reserved(_ id: TransactionID, at now: UInt64) -> Bool {
         let slot: Int = index(of: id.sequence)
-        guard ring[slot].id == id, ring[slot].reserved == 0 else { return }
+        guard ring[slot].id == id, ring[slot].reserved == 0 else { return false }
         ring[slot].reserved = UInt32(LoadStatistics.microseconds(from: ring[slot].intended, to: now))
+        return ring[slot].count > 0 && !ring[slot].isBankTouched
     }
 
     /// Marks the open payments whose banks a fault has touched now, and returns them.

@@ -1,3 +1,4 @@
+import HeapModule
 import SuanpanClearingModel
 import SuanpanText
 
@@ -27,8 +28,10 @@ package struct Outage: Codable, Hashable, Sendable {
 /// All times are in nanoseconds from the start of the load.
 package struct OutageMeter: Sendable {
     private struct Shard {
-        /// The payments that were offered and have not ended.
+        /// The payments that were offered and have not ended, without those `atBanks`.
         var open = 0
+        /// For each payment that waits for its bank's own response time, when that is over.
+        var atBanks: Heap<UInt64> = []
         /// Since when the shard has owed a payment and served none.
         var owingSince: UInt64?
         /// When the last payment ended without being served.
@@ -49,6 +52,12 @@ package struct OutageMeter: Sendable {
 
     @inline(__always)
     package mutating func offered(to shard: Int, at now: UInt64) {
+        takeFromBanks(shard, at: now)
+        owe(shard, at: now)
+    }
+
+    @inline(__always)
+    private mutating func owe(_ shard: Int, at now: UInt64) {
         if shards[shard].open == 0 {
             endIfIdle(shard, at: now)
             shards[shard].owingSince = shards[shard].owingSince ?? now
@@ -58,14 +67,33 @@ package struct OutageMeter: Sendable {
 
     @inline(__always)
     package mutating func ended(in shard: Int, isServed: Bool, at now: UInt64) {
-        shards[shard].open -= 1
+        close(in: shard, at: now)
         if isServed { endOutage(of: shard, at: now) } else { shards[shard].failedAt = now }
     }
 
     /// An open payment does not count after all, because a fault has touched its bank.
     package mutating func withdraw(from shard: Int, at now: UInt64) {
-        shards[shard].open -= 1
+        close(in: shard, at: now)
         if shards[shard].open == 0 { endOutage(of: shard, at: now) }
+    }
+
+    /// An open payment is reserved, and its bank responds at `time`. Until then the shard does not owe it. Otherwise a
+    /// slow bank on a quiet shard would look like an outage.
+    package mutating func awaitBank(in shard: Int, until time: UInt64, at now: UInt64) {
+        withdraw(from: shard, at: now)
+        shards[shard].atBanks.insert(time)
+    }
+
+    @inline(__always)
+    private mutating func takeFromBanks(_ shard: Int, at now: UInt64) {
+        while shards[shard].atBanks.min ?? .max <= now { owe(shard, at: shards[shard].atBanks.removeMin()) }
+    }
+
+    /// A payment may end before its bank's time is over.
+    @inline(__always)
+    private mutating func close(in shard: Int, at now: UInt64) {
+        takeFromBanks(shard, at: now)
+        if shards[shard].open > 0 { shards[shard].open -= 1 } else { _ = shards[shard].atBanks.popMin() }
     }
 
     /// The load offers nothing now. So the outage of a shard without an open payment has ended with its last one.
@@ -77,6 +105,7 @@ package struct OutageMeter: Sendable {
     package mutating func take(at now: UInt64) -> [Outage] {
         var outages: [Outage] = []
         for shard in shards.indices {
+            takeFromBanks(shard, at: now)
             endIfIdle(shard, at: now)
             let longest = shards[shard].longest
             let since = shards[shard].owingSince ?? now
