@@ -204,7 +204,8 @@ extension Placement {
     /// seem faster.
     private func soleStall(heardBy peer: Peer) -> Span {
         let age: Span = replicas.persists.age(now: now)
-        guard replicas.persists.hasStalled(now: now), let echo = peer.heartbeat?.echo,
+        // A shorter wait may be the first one of a disk that has merely become slow.
+        guard age >= Limits.slowSync * 3, replicas.persists.hasStalled(now: now), let echo = peer.heartbeat?.echo,
             links.peers.allSatisfy({ $0.syncTime * Lag.factor < age })
         else { return .zero }
         return (echo + age) - (now + Limits.heartbeatInterval * 4)
