@@ -62,12 +62,11 @@ struct SortedRunTests {
         #expect(try runs.decide(unused)[0].outcome == .dayClosed)
 
         try pass(days: 28)
-        try cluster.require(!disk.runs.contains(first.ids), within: 100)
-        #expect(scenario.query(old.records[0].id)?.status == .expired)
+        #expect(!disk.runs.contains(first.ids) && scenario.query(old.records[0].id)?.status == .expired)
         #expect(
             try runs.decide([runs.refund(41, 2), runs.refund(1, 3)]).map(\.outcome) == [.refundExceeded, .accepted])
         try pass(days: 2)
-        try cluster.require(!disk.runs.contains(first.refunds), within: 100)
+        #expect(!disk.runs.contains(first.refunds))
         #expect(try runs.decide([runs.refund(1, 4)])[0].outcome == .notRefundable)
         #expect(runs.runsAreEqual && cluster.blockers.isEmpty)
     }

@@ -38,7 +38,7 @@ extension Replicas {
         if group.clearing?.areMemtablesBehind == true, !group.isLeader { return nil }
         // A follower that catches up leaves the rest for the next iteration, so that its node goes on responding.
         guard group.applied < group.commit, group.isLeader || turn.bytes < context.configuration.replayBytes else {
-            if let shard = group.clearing, shard.ledger.openMemtableStart != shard.logged.next { updateRuns(of: shard) }
+            if let shard = group.clearing, shard.areRunsOutdated { updateRuns(of: shard) }
             return nil
         }
         guard let entry = group.raft.entryInPlace(at: group.applied.next) else {

@@ -1,5 +1,6 @@
 import DequeModule
 import SuanpanClearingModel
+import SuanpanLedger
 import SuanpanFileFormats
 import SuanpanLogStore
 
@@ -25,7 +26,7 @@ extension Replicas {
     private static let itemsPerTick = 16_384
     private static let itemsPerRecord = 8
 
-    /// Lets a shard's sorted runs follow its ledger. Call it from time to time, and when a memtable is full.
+    /// Lets a shard's sorted runs follow its ledger. Call it from time to time, and at once if `areRunsOutdated`.
     func updateRuns(of shard: ClearingShard) {
         let group = shard.group
         guard !group.lacksState else { return }
@@ -36,6 +37,7 @@ extension Replicas {
             shard.logged = (shard.logged.next, newest, group.applied)
         }
         runs.update(ledger, logged: shard.logged.end, now: now)
+        shard.followed = shard.firstKept
         shard.areRunsBehind = shard.runBacklog >= Limits.runBacklog
         shard.areMemtablesBehind =
             max(shard.idRuns.memtableBacklog, shard.refundRuns.memtableBacklog) >= Limits.runBacklog
@@ -48,7 +50,7 @@ extension Replicas {
 
     func tickRuns() {
         for event in runs.takeEvents() { report(event) }
-        // Few shards have work. The others only have to notice business days that open or expire, which is not urgent.
+        // Few shards have work. The others only have to notice business days that close, which is not urgent.
         let visitsAll: Bool = runs.takeChanges() || now - runsVisitedAt >= Limits.heartbeatInterval
         if visitsAll { runsVisitedAt = now }
         for shard in groups.clearing where visitsAll || shard.hasRunWork { updateRuns(of: shard) }
@@ -100,5 +102,14 @@ extension ClearingShard {
     var missingRunRecords: UInt64 {
         max(idRuns.missing(below: ledger.border), refundRuns.missing(below: ledger.border))
     }
+    /// From which ordinals on the ledger needs sorted runs.
+    var firstKept: (ids: Ordinal, refunds: Ordinal) {
+        let ledger: ShardLedger = ledger
+        let end: Ordinal = ledger.openMemtableStart
+        return (min(ledger.firstKept(.ids), end), min(ledger.firstKept(.refunds), end))
+    }
+    /// Whether a memtable has filled, or a day has expired, since the runs last followed the ledger. After a replay,
+    /// the replica would otherwise seem to lack the runs of that day.
+    var areRunsOutdated: Bool { ledger.openMemtableStart != logged.next || firstKept != followed }
     var runBacklog: Int { max(idRuns.backlog, refundRuns.backlog) }
 }

@@ -23,6 +23,8 @@ final class ClearingShard {
     var areMemtablesBehind = false
     /// Whether the sorted runs need every tick: one is to be written or merged, or the horizon is about to rise.
     var hasRunWork: Bool = true
+    /// `firstKept` when the runs last followed the ledger.
+    var followed: (ids: Ordinal, refunds: Ordinal) = (.zero, .zero)
     /// When this replica has applied its last entry; `nil` = its state is from a checkpoint or a snapshot.
     private(set) var appliedAt: MonotonicTime?
     /// The undecided records of clients, by account.
