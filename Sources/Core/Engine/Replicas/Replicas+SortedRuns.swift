@@ -1,7 +1,7 @@
 import DequeModule
 import SuanpanClearingModel
-import SuanpanLedger
 import SuanpanFileFormats
+import SuanpanLedger
 import SuanpanLogStore
 
 /// The ordinals up to which a replica's runs have become durable, and since when. As a leader, it takes the horizon

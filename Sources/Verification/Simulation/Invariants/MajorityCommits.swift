@@ -86,8 +86,10 @@ struct MajorityCommits: Invariant {
         }
         guard now - watch.since > sample.limit else { return nil }
         hasJudged = true
+        // Only an operator begins an epoch.
         let isPlanned =
             sample.mayMove || last.hasSlowClient || sample.leader == sample.preferred && sample.leader != last.leader
+            || sample.committed.term.epoch != last.committed.term.epoch
         guard sample.committed.term != last.committed.term, !isPlanned, now > sample.stalledAt + sample.limit
         else { return nil }
         if let (term, ledAt) = stalledLeaders[shard], term == last.committed.term, ledAt <= watch.since + sample.limit {

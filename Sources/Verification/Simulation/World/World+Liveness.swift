@@ -92,6 +92,12 @@ extension World {
         {
             time = time.map { $0 + 2_000_000 + 8 * pace }
         }
+        // After a recovery, a shard pays only when it has the directory of the new epoch, however far away that is.
+        if map.epoch != mapAtRest?.epoch, let one = leader(of: shard),
+            leader(of: .directory).map({ isClear(one, $0) }) != true
+        {
+            time = nil
+        }
         // A node that falls silent for a moment may cause an election. `MajorityCommits` limits how long that takes.
         let isElecting = leader(of: shard) == nil && now < stalledAt + ServedDuringFaults.limit
         let isSlowElection = isElecting && time ?? 0 > ServedDuringFaults.limit

@@ -41,7 +41,7 @@ extension World {
         }
     }
 
-    private func isClear(_ a: Int, _ b: Int) -> Bool {
+    func isClear(_ a: Int, _ b: Int) -> Bool {
         !network.isPartitioned(a, b)
             && [network[a, b], network[b, a]].allSatisfy { $0.injected <= 20_000 && $0.bandwidth == nil }
     }
